@@ -265,7 +265,7 @@ func (v *votes) act() {
 	case v.n.leaving, v.n.stalled():
 	case v.decision.Reason == quorum.Survivor && len(v.conf.Voters) == 2: // of four, two would have to agree on it
 		v.takeOver()
-	case v.decision.Reason == quorum.Split && len(v.decision.MayFence) == 1:
+	case v.decision.Reason == quorum.Split && len(v.decision.MayFence) == 1 && !v.yields():
 		v.fence(v.decision.MayFence[0])
 	}
 	if v.majority() {
@@ -275,6 +275,10 @@ func (v *votes) act() {
 		v.order = nil // if it has begun, it ends, and is told as what it was
 	}
 }
+
+// yields reports whether this node begins no fencing of the other voter now. To go on alone takes a save, so a node whose storage is late
+// would switch off the only one that can work; and a node that is taking over has its proof already.
+func (v *votes) yields() bool { return v.taking || v.n.StorageSilent() >= slowSave }
 
 // settles reports whether this node fences the other one of two, and that has not failed yet. Its services run on meanwhile: the other
 // one starts them only when it has fenced this node, and devices may take longer than quorum-timeout.
@@ -414,7 +418,7 @@ func (v *votes) nextTick() membership.Instant {
 	switch {
 	case v.n.leaving && v.goBy != 0:
 		return max(v.goBy, v.n.now)
-	case v.decision.Reason != quorum.Split || len(v.decision.MayFence) == 0 || v.n.leaving || v.n.stalled(): // as in act
+	case v.decision.Reason != quorum.Split || len(v.decision.MayFence) == 0 || v.n.leaving || v.yields(): // as in act
 	case v.order == nil && v.retryAt > v.n.now:
 		return v.retryAt
 	case v.order == nil: // it waits for what membership finds out

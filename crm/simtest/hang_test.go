@@ -60,3 +60,17 @@ func TestTwoNodes_DiskHangs(t *testing.T) {
 		w.run(w.now + 20*time.Second)
 	})
 }
+
+// TestTwoNodes_HealthyOneWins: two nodes are cut from each other while the disk of the leader hangs. The leader could not go on alone, so
+// it leaves the race to the other one.
+func TestTwoNodes_HealthyOneWins(t *testing.T) {
+	scripted(t, func(w *world) {
+		sick, well := w.pair()
+		sick.hangs = true
+		w.run(w.now + time.Second)
+		w.cutFor(25*time.Second, both(sick, well))
+		w.run(w.now + 20*time.Second)
+		w.want(len(w.power.log) == 1 && w.power.log[0].target == sick.name, "fencings: %v, want one of %s", w.power.log, sick.name)
+		w.want(w.runsOn(well), "%s does not run everything", well.name)
+	})
+}
