@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
+	"regexp"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/audit"
@@ -46,12 +47,20 @@ func (r *Runner) records(query []byte) ([]byte, error) {
 		if out.Len() <= maxRecords || len(answer.Lines) == 0 {
 			return out.Bytes(), nil
 		}
-		// Records hold hashes, which do not get smaller: the older half is left out.
-		half := (len(answer.Lines) + 1) / 2
-		answer.Left += half
-		answer.Lines = answer.Lines[half:]
+		answer.Halve() // records hold hashes, which do not get smaller
 	}
 }
 
 // maxRecords bounds an answer so that it fits into a frame, and into a message between nodes.
 const maxRecords = MaxFrame - 64<<10
+
+// decided finds the decision, TERM.TRANSITION, in the id of a run, as agents/executor and the fencing of crm/node make it.
+var decided = regexp.MustCompile(`^(?:a\.|fence:)([1-9]\d*\.\d+)\.`)
+
+// withDecision adds to the record of a run which decision asked for it, if one did.
+func withDecision(data map[string]any, run string) map[string]any {
+	if m := decided.FindStringSubmatch(run); m != nil {
+		data["decision"] = m[1]
+	}
+	return data
+}

@@ -207,7 +207,7 @@ func (r *Runner) runFence(ctx context.Context, req agents.Request) agents.Result
 	}
 	if slices.Contains([]agents.Operation{agents.OpOn, agents.OpOff, agents.OpReboot}, req.Operation) {
 		data := map[string]any{"resource": req.Resource, "agent": req.Agent.String(), "operation": string(req.Operation), "run": req.ID, "target": agents.CleanLine(plain[paramTarget], agents.MaxReason)}
-		if _, err := r.cfg.Audit.Append("fence-start", data, true); err != nil {
+		if _, err := r.cfg.Audit.Append("fence-start", withDecision(data, req.ID), true); err != nil {
 			r.log.Error("no audit record of a fencing before it starts", "resource", req.Resource, "operation", req.Operation, "error", err)
 		}
 	}

@@ -64,7 +64,7 @@ const (
 	writeTimeout = 10 * time.Second
 )
 
-// Auditor writes audit records; *audit.Log is one.
+// Auditor writes audit records; *audit.Queue is one that never holds up a run for long.
 type Auditor interface {
 	Append(event string, data map[string]any, durable bool) (audit.Head, error)
 	Sync(seq uint64) error
@@ -349,13 +349,14 @@ func (r *Runner) take(l *link, m Message) error {
 		}
 		return l.send(answer)
 	case KindHead:
-		head := r.cfg.Audit.Head()
-		answer := Message{Kind: KindAnswer, Seq: m.Seq, Head: &Head{head.Node, head.Seq, head.Hash}}
-		if m.Head == nil {
-			return l.send(answer)
-		}
-		// The log may be long: it is read beside the connection, and one such question at a time.
+		// The disk may hang and the log be long: it is read beside the connection, and for one question at a time.
 		r.wg.Go(func() {
+			head := r.cfg.Audit.Head()
+			answer := Message{Kind: KindAnswer, Seq: m.Seq, Head: &Head{head.Node, head.Seq, head.Hash}}
+			if m.Head == nil {
+				_ = l.send(answer)
+				return
+			}
 			r.reading.Lock()
 			defer r.reading.Unlock()
 			hash, err := r.cfg.Audit.HashOf(m.Head.Seq)
@@ -472,7 +473,7 @@ func (r *Runner) record(req agents.Request, res agents.Result, exe agents.Execut
 		data["target"] = short(target)
 	}
 	result := fmt.Sprint(res.RC, res.Status, res.Reason, exe.File, exe.SHA256, exe.UID, names, references, exe.Killed, exe.Leftover)
-	for _, due := range r.repeated.take(&req, result, entryData{event, data}, time.Now()) {
+	for _, due := range r.repeated.take(&req, result, entryData{event, withDecision(data, req.ID)}, time.Now()) {
 		r.append(due.event, due.data)
 	}
 }

@@ -27,7 +27,8 @@ const (
 // again: making and removing one costs more than the rest of what a short run needs of the disk. Without a run the mark
 // is not there.
 type journal struct {
-	dir string // "" = nothing is written
+	dir    string // "" = nothing is written
+	former string
 
 	mu   sync.Mutex // guards what follows
 	free []*os.File
@@ -104,8 +105,15 @@ func (l *Launcher) Recover() ([]Interrupted, error) {
 	if l.journal.dir == "" {
 		return nil, nil
 	}
-	entries, err := os.ReadDir(l.journal.dir)
-	if err != nil {
+	found, err := l.recoverFrom(l.journal.dir)
+	older, other := l.recoverFrom(l.journal.former)
+	l.SweepGroups()
+	return append(found, older...), errors.Join(err, other)
+}
+
+func (l *Launcher) recoverFrom(journal string) ([]Interrupted, error) {
+	entries, err := os.ReadDir(journal)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("journal of runs: %w", err)
 	}
 	var found []Interrupted
@@ -113,7 +121,7 @@ func (l *Launcher) Recover() ([]Interrupted, error) {
 		if !e.Type().IsRegular() || !strings.HasPrefix(e.Name(), "run-") {
 			continue
 		}
-		path := filepath.Join(l.journal.dir, e.Name())
+		path := filepath.Join(journal, e.Name())
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return found, fmt.Errorf("journal of runs: %w", err)
@@ -133,7 +141,6 @@ func (l *Launcher) Recover() ([]Interrupted, error) {
 			return found, fmt.Errorf("journal of runs: %w", err)
 		}
 	}
-	l.SweepGroups()
 	return found, nil
 }
 

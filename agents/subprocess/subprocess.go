@@ -81,6 +81,8 @@ type Config struct {
 	// next process can end what this one left when it was killed (Recover). It needs to outlive the process,
 	// not the machine. "" = none.
 	Journal string
+	// FormerJournal is where an earlier release kept it, which Recover reads, too. "" = nowhere.
+	FormerJournal string
 	// Asker is the user as whom agents are asked for their metadata; one that cannot answer so is asked as the spec says. nil = always so.
 	Asker *Credential
 	// Asked is told of each program that was run for its metadata; nil = nobody is.
@@ -118,7 +120,7 @@ func New(cfg Config) (*Launcher, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Launcher{group: group, journal: journal{dir: cfg.Journal}, asker: cfg.Asker, asked: cfg.Asked, mains: map[int]bool{}, adopts: make(chan struct{})}
+	l := &Launcher{group: group, journal: journal{dir: cfg.Journal, former: cfg.FormerJournal}, asker: cfg.Asker, asked: cfg.Asked, mains: map[int]bool{}, adopts: make(chan struct{})}
 	if cfg.Journal != "" {
 		if !filepath.IsAbs(cfg.Journal) {
 			return nil, fmt.Errorf("journal of runs %q: the path must be absolute", cfg.Journal)

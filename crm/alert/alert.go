@@ -179,7 +179,7 @@ func Calls(c *cib.Configuration, e Event, sequence uint64, version string) (out 
 // wants applies the filter. Without one, an agent gets all but attributes.
 func wants(s *cib.AlertSelect, e Event) bool {
 	if s == nil || !s.Nodes && !s.Fencing && !s.Resources && !s.AttributesOn {
-		return e.Kind != Attribute
+		return e.Kind != Attribute || command.Alarm(e.Vars["attribute_name"]) && e.Vars["attribute_value"] != ""
 	}
 	switch e.Kind {
 	case Node:

@@ -39,7 +39,8 @@ var Events = []Event{
 	{2, EventRecovered, Notice, Host, "a record that a crash had cut off was marked"},
 	{3, EventDamaged, Critical, Host, "the end of the log was damaged in a way that no crash explains"},
 	{4, EventPruned, Notice, Host, "old records were removed, as `[audit]` has it"},
-	{5, "audit-lost", Critical, Host, "the log lacks a record that the cluster knows: it was changed or cut"},
+	{5, "audit-lost", Critical, Host, "this log, or that of the node named, lacks a record that the cluster knows: it was changed or cut"},
+	{6, EventDropped, Error, Host, "so many records could not be written, as the disk was full or hung"},
 	{10, "daemon-start", Notice, Process, "`quorated` was started"},
 	{11, "daemon-stop", Notice, Process, "`quorated` has ended in order"},
 	{12, "stop", Notice, Process, "somebody stopped the cluster on this node"},
@@ -49,10 +50,12 @@ var Events = []Event{
 	{23, "join-refused", Warning, Login, "a node was not let into the cluster"},
 	{24, "token-issued", Notice, Access, "somebody made a join token"},
 	{25, "recover", Critical, Configuration, "somebody had the cluster go on without a majority"},
-	{30, "change", Notice, Configuration, "somebody changed something: objects, and why; or was refused, with the reason"},
+	{30, "change", Notice, Configuration, "somebody changed something: objects, before and after, and why; or was refused, with the reason"},
 	{31, "denied", Warning, Login, "somebody asked for what no role of his allows"},
 	{32, "trace-begin", Notice, Access, "somebody looks at the messages between the nodes"},
 	{33, "trace-end", Notice, Access, "and has ended that"},
+	{34, "change-intent", Info, Configuration, "somebody is about to change something; on the disk before it takes effect"},
+	{35, "login", Info, Login, "somebody uses the cluster: one record an hour for each user, login user and address"},
 	{40, "agent-run", Info, Process, "an agent was run: operation, program, result"},
 	{41, "agent-interrupted", Warning, Process, "a run whose end nobody saw, as the daemon was killed"},
 	{42, "agent-metadata", Info, Process, "an agent was asked what it can do"},
@@ -69,6 +72,7 @@ var Events = []Event{
 	{64, "runner-secret-shared", Notice, Access, "a stored secret was sealed to the key of another node"},
 	{70, "file-changed", Critical, Host, "a program, agent, unit, key or configuration file was changed, and by no upgrade"},
 	{71, "files-upgraded", Notice, Host, "such files are as a package or an installation has them now"},
+	{72, "anomaly", Error, Host, "a rule has found a series: bad signatures, unknown sources, refusals, fencings, or a node or resource that flaps"},
 }
 
 // EventOf returns the row of a kind; one that is not known has the number 0.

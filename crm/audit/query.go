@@ -22,6 +22,8 @@ type Query struct {
 	Known  Head `json:"known,omitzero"`
 	// Newest asks for the newest record that was written and nothing else. With Node only that node is asked.
 	Newest bool `json:"newest,omitempty"`
+	// Copies asks for what other nodes keep of the logs, too.
+	Copies bool `json:"copies,omitempty"`
 }
 
 // Answer is what a log says.
@@ -35,6 +37,14 @@ type Answer struct {
 	Error  string  `json:"error,omitempty"` // why there is no answer
 	// Newest is the record that the process which writes the log wrote last, whatever the files say.
 	Newest *Head `json:"newest,omitempty"`
+	// Keeper is the node that answers from its copy of the log; "" = the node itself does.
+	Keeper string `json:"keeper,omitempty"`
+}
+
+// Halve leaves out the older half of the records, for an answer that is too large.
+func (a *Answer) Halve() {
+	half := (len(a.Lines) + 1) / 2
+	a.Lines, a.Left = a.Lines[half:], a.Left+half
 }
 
 // Matches reports whether a record is asked for.
@@ -55,12 +65,11 @@ func changes(r *Record, resource string) bool {
 }
 
 // Ask answers a query from the log in a folder.
-func Ask(dir string, q Query) (*Answer, error) { return ask(dir, q, Head{}) }
+func Ask(dir string, q Query) (*Answer, error) { return ask(dir, q, Expect{}) }
 
-func ask(dir string, q Query, written Head) (*Answer, error) {
+func ask(dir string, q Query, expect Expect) (*Answer, error) {
 	out := &Answer{Node: q.Node}
 	if q.Verify {
-		expect := Expect{Written: written}
 		if q.Known.Seq > 0 {
 			expect.Heads = []Head{q.Known}
 		}
@@ -97,5 +106,5 @@ func (l *Log) Ask(q Query) (*Answer, error) {
 	if q.Newest {
 		return &Answer{Node: q.Node, Newest: &written}, nil
 	}
-	return ask(l.cfg.Dir, q, written)
+	return ask(l.cfg.Dir, q, Expect{Written: written})
 }

@@ -3,7 +3,6 @@ package audit
 import (
 	"bufio"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -82,64 +81,4 @@ func readFile(path string, f func(Record) error) (skipped int, err error) {
 			return skipped, err
 		}
 	}
-}
-
-// errFound ends the reading of a log.
-var errFound = errors.New("found")
-
-// HashOf returns the hash of a record, by which the next one and the cluster know it; "" = the log does not have it.
-func HashOf(dir string, seq uint64) (hash string, err error) {
-	names, err := fileNames(dir)
-	if err != nil {
-		return "", err
-	}
-	for i := len(names) - 1; i >= 0; i-- {
-		if first, ok := firstSeq(names[i]); !ok || first > seq {
-			continue
-		}
-		_, err := readFile(filepath.Join(dir, names[i]), func(r Record) error {
-			if r.Seq == seq {
-				hash = lineHash(r.Line)
-				return errFound
-			}
-			return nil
-		})
-		if err != nil && !errors.Is(err, errFound) {
-			return "", err
-		}
-		return hash, nil
-	}
-	return "", nil
-}
-
-// Lines returns whole records as they were written, from the record with that number on, and about most bytes of them; none = there are no more.
-func Lines(dir string, from uint64, most int) (out []byte, err error) {
-	names, err := fileNames(dir)
-	if err != nil {
-		return nil, err
-	}
-	for i, name := range names {
-		if i+1 < len(names) {
-			if next, ok := firstSeq(names[i+1]); ok && next <= from {
-				continue
-			}
-		}
-		_, err := readFile(filepath.Join(dir, name), func(r Record) error {
-			if r.Seq < from {
-				return nil
-			}
-			if len(out) > 0 && len(out)+len(r.Line) >= most {
-				return errFound
-			}
-			out = append(append(out, r.Line...), '\n')
-			return nil
-		})
-		if errors.Is(err, errFound) {
-			return out, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
 }

@@ -11,10 +11,10 @@ import (
 )
 
 // saidFirst are the fields of records that say most, in the order in which they are shown; the rest follows by name.
-var saidFirst = []string{"actor", "uid", "user", "login", "verb", "object", "name", "target", "resource", "operation", "agent", "rc", "status", "reason", "objects", "message", "refused", "error"}
+var saidFirst = []string{"actor", "uid", "user", "login", "verb", "object", "name", "target", "resource", "operation", "agent", "rc", "status", "reason", "objects", "message", "refused", "error", "before", "after", "decision"}
 
 // saidNever are fields that only the chain or a machine needs.
-var saidNever = []string{"sha256", "output_sha256", "env", "source", "key", "signature", "endpoint", "cgroup", "run", "output_bytes", "timeout_ms", "uid", "pid"}
+var saidNever = []string{"sha256", "output_sha256", "env", "source", "key", "signature", "endpoint", "cgroup", "run", "output_bytes", "timeout_ms", "uid", "pid", "intent"}
 
 // Summary says in one line what the record is about, as NAME=VALUE.
 func (r *Record) Summary() string {
@@ -75,7 +75,7 @@ func fieldText(v any) string {
 // Failed reports whether the record tells of something that was refused or went wrong.
 func (r *Record) Failed() bool {
 	switch r.Event {
-	case "denied", "join-refused", "audit-lost", "agent-interrupted", EventDamaged:
+	case "denied", "join-refused", "audit-lost", "agent-interrupted", "anomaly", EventDropped, EventDamaged:
 		return true
 	case "agent-run", "fence-run":
 		// 7 is the answer of a probe that finds nothing, 8 that of a promoted instance.

@@ -37,6 +37,8 @@ type Expect struct {
 	Written Head
 	// Pruned allows the log to begin after record 1, where old files were moved away by hand. What the log removes itself is proved by its records.
 	Pruned bool
+	// Copy says that another node has kept it: it may begin and end anywhere, and has no torn tails but its own end.
+	Copy bool
 }
 
 // Report tells what a log that is as it was written holds.
@@ -63,6 +65,9 @@ func Verify(dir string, expect Expect) (Report, error) {
 		}
 	}
 	v.report.Files = len(names)
+	if expect.Copy {
+		return v.report, nil
+	}
 	if p := &v.pruned; p.needed.seq > 0 && !p.proved && !expect.Pruned {
 		return v.report, &BadRecord{Seq: 1, File: names[0], Reason: fmt.Sprintf("missing: the log begins with record %d, and no signed record says that those before it were removed", p.needed.seq)}
 	}
@@ -117,7 +122,7 @@ func (v *verifier) file(dir, name string) error {
 		if err != nil {
 			return fmt.Errorf("verify audit log: %w", err)
 		}
-		if len(line) == 0 && !whole {
+		if !whole && (len(line) == 0 || v.expect.Copy && len(line) < MaxRecord) {
 			break
 		}
 		if err := v.line(line, whole); err != nil {
@@ -185,7 +190,7 @@ func (v *verifier) line(line []byte, whole bool) error {
 		}
 		v.torn = v.torn[:0]
 		v.report.Recovered++
-	} else if r.event == EventRecovered {
+	} else if r.event == EventRecovered && !v.expect.Copy {
 		return v.bad("it marks a torn tail which is not there")
 	}
 	switch {

@@ -12,7 +12,7 @@ import (
 
 // patience is how long a member may take for the answer.
 func (m *pastNotice) patience() time.Duration {
-	if len(m.Audit) > 0 {
+	if len(m.Audit) > 0 || len(m.Copies) > 0 {
 		return pastAudit
 	}
 	if m.Dump != nil {
@@ -66,6 +66,15 @@ func (p *past) audits(ctx context.Context, q audit.Query) ([]audit.Answer, error
 		}
 		out = append(out, a)
 	}
-	slices.SortFunc(out, func(a, b audit.Answer) int { return cmp.Compare(a.Node, b.Node) })
+	if q.Copies {
+		copies, err := p.d.copies.askAll(ctx, q, out)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, copies...)
+	}
+	slices.SortStableFunc(out, func(a, b audit.Answer) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Keeper, b.Keeper))
+	})
 	return out, nil
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/agents/runner"
 	"github.com/quorate/quorate/crm/accounts"
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/anomaly"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
@@ -70,6 +71,7 @@ type process struct {
 	client  *runner.Client
 	people  accounts.Directory
 	refused repeats
+	logins  lately[[4]string, struct{}]
 
 	mu     sync.Mutex // guards what follows
 	inst   *instance  // nil while the node is in no cluster
@@ -109,7 +111,7 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 	if err != nil {
 		return &ConfigError{err}
 	}
-	srv, err := server.New(server.Config{Backend: p.backend(), Policy: policy, Logger: p.log.Named("api"), Denied: p.denied, Accounts: &p.people})
+	srv, err := server.New(server.Config{Backend: p.backend(), Policy: policy, Logger: p.log.Named("api"), Denied: p.denied, Entered: p.entered, Accounts: &p.people})
 	if err != nil {
 		return err
 	}
@@ -297,9 +299,21 @@ func (p *process) denied(what *acl.DeniedError, endpoint string) {
 	if len(what.Object) > 0 {
 		object = what.Object[0]
 	}
+	if d := p.current(); d != nil {
+		d.anomalies.observe(anomaly.Refusals, id.Name(), 1)
+		d.copies.wake()
+	}
 	if p.refused.note("denied", id.String(), verb+" "+object+" "+endpoint, map[string]any{"uid": int64(id.UID), "gid": int64(id.GID), "pid": int64(id.PID),
 		"user": id.User, "login": id.Login, "certificate": id.Certificate, "address": id.Address, "verb": verb, "object": object, "endpoint": endpoint}) {
 		p.log.Warn("request denied", "who", id.Name(), "pid", id.PID, "verb", verb, "object", object)
+	}
+}
+
+// entered records who uses the cluster. Each command is a connection of its own, so the same person has one record an hour.
+func (p *process) entered(id acl.Identity) {
+	host, _, _ := net.SplitHostPort(id.Address) // there is none on the socket
+	if p.logins.put([4]string{id.String(), id.Login, id.Certificate, host}, struct{}{}, time.Now(), time.Hour) {
+		p.refused.write("login", map[string]any{"actor": id.String(), "user": id.User, "login": id.Login, "certificate": id.Certificate, "address": id.Address})
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/quorate/quorate/crm/anomaly"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib"
@@ -353,6 +354,7 @@ func (j joins) Join(ctx context.Context, source netip.AddrPort, req *stream.Join
 	}
 	if _, err := keyring.CheckClaim(transport.ClusterID(s.ClusterID), tokenRecords(s), claim, session, now); err != nil {
 		d.attempt(now, true)
+		d.anomalies.observe(anomaly.WrongTokens, source.Addr().String(), 1)
 		d.log.Warn("join refused", "node", string(req.Node), "source", source, "error", err)
 		d.note("join-refused", map[string]any{"name": string(req.Node), "address": source.String(), "reason": err.Error()})
 		return nil, err

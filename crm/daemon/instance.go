@@ -2,13 +2,13 @@ package daemon
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -58,13 +58,15 @@ type instance struct {
 	alerts    *alerts
 	decisions *decisions
 	past      *past
+	copies    *auditCopies
+	anomalies *anomalies
 	events    *events
 	exchange  *exchange
 	timings   *timings
 	trace     *trace
 	answers   server.Backend
 
-	refused repeats                // changes that were refused
+	changes changeLog
 	unarmed atomic.Pointer[string] // why the watchdog could not be armed; nil = it could
 
 	mu       sync.Mutex // guards what follows
@@ -88,7 +90,8 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	if d.id, err = d.keys.LoadNode(); err != nil {
 		return nil, err
 	}
-	d.refused.write = d.note
+	d.changes.d, d.changes.refused.write = d, d.note
+	d.copies, d.anomalies = newAuditCopies(d), newAnomalies(d)
 	rlog, err := raftlog.Open(p.logDir(), raftlog.Options{})
 	if err != nil {
 		return nil, err
@@ -140,7 +143,15 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.loop.onDecision, d.loop.feed = d.record, d.feedWatchdog
 	d.ables = newAbles(d)
 	d.timings = newTimings(time.Now)
-	d.events.also = d.timings.happened
+	d.events.also = func(before, after *command.State, list []api.Event) {
+		d.timings.happened(before, after, list)
+		d.anomalies.happened(after, list)
+		if slices.ContainsFunc(list, func(e api.Event) bool {
+			return e.Node == d.name || e.Kind == api.EventNode || e.Kind == api.EventFencing
+		}) {
+			d.copies.wake() // the runner has recorded a run, or others keep the log now
+		}
+	}
 	d.loop.onAnswer = d.timings.decided
 	d.loop.onStart = func(r *agents.Request) { d.ables.asked(r); d.timings.began(r) }
 	d.trace = newTrace(func(id membership.NodeID) string {
@@ -223,6 +234,8 @@ func (d *instance) Run(ctx context.Context) error {
 	group.Go(func() { d.runRounds(ctx) })
 	group.Go(func() { d.decisions.Run(ctx) })
 	group.Go(func() { d.share(ctx) })
+	group.Go(func() { d.copies.Run(ctx) })
+	group.Go(func() { d.anomalies.Run(ctx) })
 	group.Go(func() { d.tellFiles(ctx) })
 	group.Go(func() { d.ables.Run(ctx) })
 	group.Go(func() { d.watchSecrets(ctx) })
@@ -343,6 +356,7 @@ func (d *instance) vouch(ctx context.Context) {
 	if err != nil {
 		return
 	}
+	d.copies.wake()
 	known := s.AuditHeads[d.name]
 	if !d.continued(ctx, known) || head.Seq <= known.Seq {
 		return
@@ -409,6 +423,7 @@ func (d *instance) note(event string, data map[string]any) {
 	if err := d.client.Note(event, data); err != nil {
 		d.log.Error("audit log", "event", event, "error", err)
 	}
+	d.copies.wake()
 }
 
 // onHello takes over the runs of an earlier node process, and what may be active from before.
@@ -534,6 +549,7 @@ func (d *instance) propose(ctx context.Context, e *command.Entry) (uint64, comma
 	if err := d.loop.awaitQuorum(ctx); err != nil {
 		return 0, command.Outcome{}, err
 	}
+	record := d.changes.begin(ctx, e)
 	var index uint64
 	var out command.Outcome
 	giveBack, err := d.takeVote(ctx, e)
@@ -546,31 +562,7 @@ func (d *instance) propose(ctx context.Context, e *command.Entry) (uint64, comma
 	if unsafe := (*command.NetworkError)(nil); errors.As(err, &unsafe) {
 		err = &server.RefusedError{Err: unsafe}
 	}
-	if e.Kind == command.KindMessage && err == nil && out.Err == nil {
-		return index, out, err // that would be a record for each
-	}
-	data := map[string]any{"actor": e.Actor, "index": index}
-	if e.Who != nil {
-		data["user"] = e.Who.User
-		if e.Who.Login != "" {
-			data["login"] = e.Who.Login
-		}
-		if e.Who.Address != "" {
-			data["address"] = e.Who.Address
-		}
-	}
-	switch {
-	case err != nil:
-		data["error"] = err.Error()
-	case out.Err != nil:
-		data["refused"] = out.Err.Error()
-	}
-	e.Audit(data)
-	if reason, refused := cmp.Or(data["refused"], data["error"]).(string); refused {
-		d.refused.note("change", e.Actor, reason, data)
-	} else {
-		d.note("change", data)
-	}
+	record(index, out.Err, err)
 	return index, out, err
 }
 

@@ -54,7 +54,8 @@ func newWatch(p Paths, cfg *Config) *integrity.Watch {
 func watchFiles(ctx context.Context, p Paths, w *integrity.Watch, log *audit.Log, logger hclog.Logger) {
 	tick := time.NewTicker(lookEvery)
 	defer tick.Stop()
-	for {
+	patrol := audit.Patrol{Dir: log.Dir()}
+	for first := true; ; first = false {
 		list, err := w.Look(time.Now())
 		if err != nil {
 			logger.Warn("files are not compared", "error", err)
@@ -65,6 +66,15 @@ func watchFiles(ctx context.Context, p Paths, w *integrity.Watch, log *audit.Log
 		}
 		if bad != nil {
 			list = append(list, integrity.Change{Path: log.Path(bad.File), What: fmt.Sprintf("was cut, replaced or removed at record %d", bad.Seq)})
+		}
+		if !first { // to read the whole log would slow the start of services
+			breaks, err := patrol.Look()
+			if err != nil {
+				logger.Warn("audit log", "error", err)
+			}
+			for _, b := range breaks {
+				list = append(list, integrity.Change{Path: log.Path(b.File), What: fmt.Sprintf("was changed at record %d", b.Seq)})
+			}
 		}
 		if err := reportFiles(p, list, log); err != nil {
 			logger.Error("changed files", "error", err)

@@ -34,6 +34,7 @@ type past struct {
 	d       *instance
 	answers chan struct{} // a place for each answer that is being prepared
 	dumps   chan struct{} // the same for pieces of dumps, each of which may have to be waited for
+	offers  chan struct{} // and for records that are to be copied, which must not keep a person from an answer
 
 	mu     sync.Mutex // guards what follows
 	asked  map[uint64]pastQuestion
@@ -59,10 +60,12 @@ type pastNotice struct {
 	Links  bool        `cbor:"7,keyasint,omitempty"`  // asks for the latencies of the member's links instead, []api.LinkState
 	Drill  *drillAsked `cbor:"10,keyasint,omitempty"` // asks the member to pull its links; answered with yes, not packed
 	Dump   *dumpAsked  `cbor:"9,keyasint,omitempty"`  // asks for the data of a resource; answered with a dumpAnswer, not packed
+	Copy   *copyOffer  `cbor:"11,keyasint,omitempty"`
+	Copies []byte      `cbor:"12,keyasint,omitempty"` // a copiesAsked as JSON
 }
 
 func newPast(d *instance) *past {
-	return &past{d: d, answers: make(chan struct{}, pastAnswers), dumps: make(chan struct{}, pastAnswers), asked: map[uint64]pastQuestion{}, number: uint64(d.loop.incarnation)}
+	return &past{d: d, answers: make(chan struct{}, pastAnswers), dumps: make(chan struct{}, pastAnswers), offers: make(chan struct{}, pastAnswers), asked: map[uint64]pastQuestion{}, number: uint64(d.loop.incarnation)}
 }
 
 // decisions lists what this node and all members that can be reached decided, newest first, at most most of them.
@@ -207,6 +210,8 @@ func (p *past) take(ctx context.Context, from membership.NodeID, payload []byte)
 	places := p.answers
 	if m.Dump != nil {
 		places = p.dumps
+	} else if m.Copy != nil {
+		places = p.offers
 	}
 	select {
 	case places <- struct{}{}:
@@ -214,7 +219,7 @@ func (p *past) take(ctx context.Context, from membership.NodeID, payload []byte)
 			defer func() { <-places }()
 			ctx, cancel := context.WithTimeout(ctx, m.patience())
 			defer cancel()
-			if err := p.send(ctx, from, &pastNotice{Kind: noticePast, Number: m.Number, Answer: true, Data: p.answer(ctx, &m)}); err != nil {
+			if err := p.send(ctx, from, &pastNotice{Kind: noticePast, Number: m.Number, Answer: true, Data: p.answer(ctx, from, &m)}); err != nil {
 				p.d.log.Debug("answer about decisions", "peer", int(from), "error", err)
 			}
 		})
@@ -224,7 +229,17 @@ func (p *past) take(ctx context.Context, from membership.NodeID, payload []byte)
 }
 
 // answer is what this node has of what is asked.
-func (p *past) answer(ctx context.Context, m *pastNotice) []byte {
+func (p *past) answer(ctx context.Context, from membership.NodeID, m *pastNotice) []byte {
+	if m.Copy != nil {
+		return p.d.copies.take(ctx, from, m.Copy)
+	}
+	if len(m.Copies) > 0 {
+		data, err := p.d.copies.ask(ctx, m.Copies)
+		if err != nil {
+			p.d.log.Warn("copies of audit logs are not told to another member", "error", err)
+		}
+		return data
+	}
 	if len(m.Audit) > 0 {
 		data, err := p.auditHere(ctx, m.Audit)
 		if err != nil {

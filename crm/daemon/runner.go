@@ -96,14 +96,15 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	}
 	// This process waits for its children. More processors would only have more threads woken each time.
 	runtime.GOMAXPROCS(1)
-	var auditLog *audit.Log
-	launcher, err := subprocess.New(subprocess.Config{Journal: filepath.Join(p.runnerDir(), "runs"), CgroupName: p.group(), Asker: cred,
+	// No run waits for the disk or fails with it: its record is queued, and its journal is in memory.
+	records := &audit.Queue{}
+	launcher, err := subprocess.New(subprocess.Config{Journal: filepath.Join(p.Run, "runs"), FormerJournal: filepath.Join(p.runnerDir(), "runs"), CgroupName: p.group(), Asker: cred,
 		Asked: func(ref agents.Ref, program subprocess.Program, user *subprocess.Credential, o *subprocess.Outcome) {
 			uid := os.Geteuid()
 			if user != nil {
 				uid = int(user.UID)
 			}
-			if _, err := auditLog.Append("agent-metadata", map[string]any{"agent": ref.String(), "file": program.Path, "sha256": program.SHA256, "uid": uid,
+			if _, err := records.Append("agent-metadata", map[string]any{"agent": ref.String(), "file": program.Path, "sha256": program.SHA256, "uid": uid,
 				"rc": o.Exit, "duration_us": o.Duration.Microseconds()}, false); err != nil {
 				log.Error("no audit record of a run", "agent", ref.String(), "error", err)
 			}
@@ -112,7 +113,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer launcher.Close()
-	auditLog, err = openAudit(p, &cfg.Audit)
+	auditLog, err := openAudit(p, &cfg.Audit)
 	if errors.Is(err, audit.ErrLocked) {
 		return fmt.Errorf("quorated runs already with the state in %s: use it, or stop it first with \"crm cluster stop\"", p.Var)
 	}
@@ -120,8 +121,9 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer auditLog.Close()
+	records.Log = auditLog
 	keeper := cfg.Watchdog.keeper(launcher, log.Named("watchdog"))
-	run, err := newRunner(p, cfg, launcher, auditLog, keeper, log)
+	run, err := newRunner(p, cfg, launcher, records, keeper, log)
 	if err != nil {
 		return err
 	}
@@ -311,7 +313,7 @@ func makeFolders(p Paths, cred *subprocess.Credential) error {
 	return nil
 }
 
-func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Log, keeper *watchdog.Keeper, hc hclog.Logger) (*runner.Runner, error) {
+func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Queue, keeper *watchdog.Keeper, hc hclog.Logger) (*runner.Runner, error) {
 	owner := subprocess.Owner{UID: os.Geteuid()}
 	hostname, err := os.Hostname()
 	if err != nil {

@@ -48,7 +48,7 @@ var practices = []struct {
 	{"3 updates", "a version that is behind lacks corrections, and holds the others back", "crm cluster upgrade status", versions},
 	{"4 safe settings", "without them two nodes may write the same data", "crm configure primitive NAME stonith:AGENT ... ; crm configure property fencing-enabled=true", settings},
 	{"5 audit log", "nobody can prove what happened on a node whose log is not whole, or not known to the cluster", "crm audit verify --all ; then docs/operating/audit.md", audited},
-	{"6 intrusion detection", "a changed program or agent runs as root on the next operation", "crm audit show ; then, if it was you: crm node status-attr NODE delete " + command.FilesAttribute, changed},
+	{"6 intrusion detection", "a changed program or agent runs as root on the next operation, and a series of refusals or failures may be an attack", "crm audit show ; then, if it was you: crm node status-attr NODE delete NAME", changed},
 	{"7 isolation", "the loss of one cable or switch cuts a node off, and it is fenced", "crm configure node NAME ... ; see docs/operating/configuration.md", links},
 	{"8 backup", "after a fire the cluster would be made again from memory", "crm backup create", backups},
 	{"9 central logs and alerts", "a log on the machine that is broken into, and a failure that nobody is told of, help nobody", "crm audit forward TARGET ; crm configure alert NAME PROGRAM", told},
@@ -133,8 +133,12 @@ func audited(f *Facts) (wrong []string) {
 func changed(f *Facts) (wrong []string) {
 	for i := range f.State.Document.Status.Nodes {
 		st := &f.State.Document.Status.Nodes[i]
-		if text, ok := cib.Value(st.Attributes, command.FilesAttribute); ok && text != "" {
-			wrong = append(wrong, "on "+st.Name+": "+text)
+		for _, set := range st.Attributes {
+			for _, p := range set.Pairs {
+				if command.Alarm(p.Name) && p.Value != "" {
+					wrong = append(wrong, fmt.Sprintf("on %s: %s (%s)", st.Name, p.Value, p.Name))
+				}
+			}
 		}
 	}
 	return wrong

@@ -320,7 +320,7 @@ func (s *Shell) cmdAuditReport(c *call) error {
 				failed[r.Text("resource")+" "+r.Text("operation")+": "+cmp.Or(r.Text("reason"), "exit code "+rc)]++
 			}
 		case "fence-start", "agent-interrupted", "token-issued", "node-joined", "join-refused", "key-received", "key-dropped",
-			"certificate-renewed", "daemon-start", "daemon-stop", audit.EventRecovered, audit.EventDamaged:
+			"certificate-renewed", "daemon-start", "daemon-stop", "anomaly", "audit-lost", "file-changed", audit.EventDropped, audit.EventRecovered, audit.EventDamaged:
 			notable = q.note(notable, &r)
 		}
 		return c.ctx.Err()
@@ -341,7 +341,7 @@ func (s *Shell) cmdAuditReport(c *call) error {
 	denied.print(s, "Requests denied")
 	failed.print(s, "Operations that failed")
 	if len(notable) > 0 {
-		s.printf("Fencing, keys, members, starts and stops:\n%s\n", strings.Join(notable, "\n"))
+		s.printf("Alarms, fencing, keys, members, starts and stops:\n%s\n", strings.Join(notable, "\n"))
 	}
 	if len(notable) == maxNotable {
 		s.info("there are more; \"crm audit show --event NAME\" lists all of one event")

@@ -21,6 +21,7 @@ func (s *Shell) askAll(ctx context.Context, q *auditQuery) (list []audit.Answer,
 	}
 	ctx, cancel := context.WithTimeout(ctx, allTime)
 	defer cancel()
+	q.Copies = true
 	if list, err = cl.Audits(ctx, q.Query); err != nil {
 		return nil, nil, explain(err)
 	}
@@ -30,21 +31,32 @@ func (s *Shell) askAll(ctx context.Context, q *auditQuery) (list []audit.Answer,
 	}
 	for i := range list {
 		if list[i].Error != "" {
-			silent = append(silent, fmt.Sprintf("%s: %s", list[i].Node, list[i].Error))
+			silent = append(silent, fmt.Sprintf("%s: %s", whoseLog(&list[i]), list[i].Error))
 		}
 	}
 	for i := range st.Members {
 		m := &st.Members[i]
-		if m.Removed || slices.ContainsFunc(list, func(a audit.Answer) bool { return a.Node == m.Name }) {
+		if m.Removed || slices.ContainsFunc(list, func(a audit.Answer) bool { return a.Node == m.Name && a.Keeper == "" }) {
 			continue
 		}
 		text := m.Name + " did not answer"
+		if slices.ContainsFunc(list, func(a audit.Answer) bool { return a.Node == m.Name && a.Error == "" }) {
+			text += ": its records come from copies on other nodes"
+		}
 		if head, known := st.AuditHeads[m.Name]; known {
 			text += fmt.Sprintf("; the cluster knows its log up to record %d", head.Seq)
 		}
 		silent = append(silent, text)
 	}
 	return list, silent, nil
+}
+
+// whoseLog names the log that an answer is from.
+func whoseLog(a *audit.Answer) string {
+	if a.Keeper != "" {
+		return fmt.Sprintf("%s (copy on %s)", a.Node, a.Keeper)
+	}
+	return a.Node
 }
 
 // readAll gives each record that is asked for to f, from the logs of all nodes, by time.
@@ -54,8 +66,13 @@ func (s *Shell) readAll(c *call, q *auditQuery, f func(audit.Record) error) (ski
 		return 0, err
 	}
 	var records []audit.Record
+	seen := map[string]bool{} // copies have the same records
 	for _, a := range list {
 		for _, line := range a.Lines {
+			if seen[line] {
+				continue
+			}
+			seen[line] = true
 			r, err := audit.Parse([]byte(line))
 			if err != nil {
 				skipped++
@@ -65,7 +82,7 @@ func (s *Shell) readAll(c *call, q *auditQuery, f func(audit.Record) error) (ski
 			records = append(records, r)
 		}
 		if a.Left > 0 && q.Last == 0 {
-			s.warn("%s has %d older records that match: narrow the question with --since, --event or --resource", a.Node, a.Left)
+			s.warn("%s has %d older records that match: narrow the question with --since, --event or --resource", whoseLog(&a), a.Left)
 		}
 	}
 	for _, text := range silent {
@@ -101,15 +118,19 @@ func (s *Shell) verifyAll(c *call, q *auditQuery) error {
 		}
 	}
 	var bad []string
+	width := 10
+	for i := range list {
+		width = max(width, len(whoseLog(&list[i]))+1)
+	}
 	for _, a := range list {
 		switch {
 		case a.Bad != "":
-			bad = append(bad, a.Node)
+			bad = append(bad, whoseLog(&a))
 			if !c.json {
-				s.printf("%-10s CHANGED OR DAMAGED: %s\n", a.Node, a.Bad)
+				s.printf("%-*s CHANGED OR DAMAGED: %s\n", width, whoseLog(&a), a.Bad)
 			}
 		case a.Report != nil && !c.json:
-			s.printf("%-10s %d records, %d to %d: each is as it was written\n", a.Node, a.Report.Records, a.Report.First.Seq, a.Report.Last.Seq)
+			s.printf("%-*s %d records, %d to %d: each is as it was written\n", width, whoseLog(&a), a.Report.Records, a.Report.First.Seq, a.Report.Last.Seq)
 		}
 	}
 	for _, text := range silent {

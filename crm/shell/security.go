@@ -58,7 +58,7 @@ func (s *Shell) cmdScore(c *call) error {
 	}
 	for _, a := range answers {
 		if a.Bad != "" {
-			f.Logs = append(f.Logs, fmt.Sprintf("the audit log of %s was changed or is damaged: %s", a.Node, a.Bad))
+			f.Logs = append(f.Logs, fmt.Sprintf("the audit log of %s was changed or is damaged: %s", whoseLog(&a), a.Bad))
 		}
 	}
 	for _, text := range silent {

@@ -229,3 +229,11 @@ func (h *Hub) Counters(node membership.NodeID) Counters {
 	defer p.mu.Unlock()
 	return p.session.Counters()
 }
+
+// LinkCounters returns the counters of the socket of a link. They are zero while it has none.
+func (h *Hub) LinkCounters(link membership.LinkID) Counters {
+	if s := h.sockets[link].Load(); s != nil {
+		return s.Counters()
+	}
+	return Counters{}
+}

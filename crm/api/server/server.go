@@ -123,6 +123,8 @@ type Config struct {
 	Logger  hclog.Logger
 	// Denied is told of every refused request, for the audit log; nil = nobody is.
 	Denied func(what *acl.DeniedError, endpoint string)
+	// Entered is told of every request that is let in; nil = nobody is.
+	Entered func(id acl.Identity)
 	// Accounts knows users and groups; nil = those in the files of this machine.
 	Accounts *accounts.Directory
 }
@@ -283,6 +285,9 @@ func (s *Server) door(e api.Endpoint, h handler) http.Handler {
 		if err != nil {
 			s.reply(w, err)
 			return
+		}
+		if s.cfg.Entered != nil {
+			s.cfg.Entered(id)
 		}
 		if sees != seesAll {
 			r = r.WithContext(context.WithValue(r.Context(), sightKey{}, sees))

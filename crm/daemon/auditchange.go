@@ -1,0 +1,177 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/verify"
+)
+
+// Bounds of what the record of a change shows. "crm diff" has all of a large one.
+const (
+	shownObjects = 50
+	shownBytes   = 16 << 10 // of before, and of after
+)
+
+// changeLog writes the audit records of what clients change: the intent before it takes effect, and then what came of it.
+type changeLog struct {
+	d       *instance
+	refused repeats
+	futile  lately[[sha256.Size]byte, struct{}] // requests that were refused: the same one again has no intent of its own
+	agents  lately[string, *agents.Metadata]
+}
+
+// begin records that an entry is about to be proposed, and returns the function that records the outcome. A disk that is full or hangs
+// holds nothing up: the change may be the one that saves the services.
+func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index uint64, refusal, err error)) {
+	data := map[string]any{"actor": e.Actor}
+	if e.Who != nil {
+		data["user"] = e.Who.User
+		if e.Who.Login != "" {
+			data["login"] = e.Who.Login
+		}
+		if e.Who.Address != "" {
+			data["address"] = e.Who.Address
+		}
+	}
+	e.Audit(data)
+	if s, err := c.d.loop.State(ctx, false); err == nil && e.Config != nil && s.Document != nil {
+		ctx, cancel := context.WithTimeout(ctx, 2*audit.Patience)
+		data["before"], data["after"] = beforeAndAfter(&s.Document.Config, e.Config.Changes, func(agent string) *agents.Metadata { return c.metadata(ctx, agent) })
+		cancel()
+	}
+	var key [sha256.Size]byte
+	if weighty(e) {
+		key = sha256.Sum256(fmt.Append(nil, data))
+		if _, again := c.futile.get(key, time.Now()); !again {
+			ctx, cancel := context.WithTimeout(ctx, 2*audit.Patience)
+			defer cancel()
+			if head, err := c.d.client.Audit(ctx, "change-intent", maps.Clone(data), true); err != nil {
+				c.d.log.Error("a change is made before its audit record is on the disk", "error", err)
+			} else {
+				data["intent"] = head.Seq
+			}
+			c.d.copies.wake()
+		}
+	}
+	return func(index uint64, refusal, err error) {
+		data["index"] = index
+		switch {
+		case err != nil:
+			data["error"] = err.Error()
+		case refusal != nil:
+			data["refused"] = refusal.Error()
+		case e.Kind == command.KindMessage:
+			return // that would be a record for each
+		default:
+			c.d.note("change", data)
+			return
+		}
+		c.futile.put(key, struct{}{}, time.Now(), repeatPause)
+		c.refused.note("change", e.Actor, cmp.Or(err, refusal).Error(), data)
+	}
+}
+
+// weighty reports whether an entry waits for the record of its intent. Programs send messages and set attributes hundreds of times a second.
+func weighty(e *command.Entry) bool {
+	if e.Kind == command.KindAttributes {
+		return slices.ContainsFunc(e.Attributes, func(a command.Attribute) bool { return a.Name == "terminate" })
+	}
+	return e.Kind != command.KindMessage
+}
+
+// metadata returns those of an agent; nil = they cannot be had.
+func (c *changeLog) metadata(ctx context.Context, agent string) *agents.Metadata {
+	meta, known := c.agents.get(agent, time.Now())
+	if known || ctx.Err() != nil {
+		return meta
+	}
+	if text, err := (directory{c.d.client}).metadata(ctx, agent); err == nil {
+		meta, _ = agents.ParseMetadata(text)
+	}
+	c.agents.put(agent, meta, time.Now(), time.Minute)
+	return meta
+}
+
+// beforeAndAfter shows changes in the language of crm: of each statement that differs, its first line and the lines that the other side has not.
+func beforeAndAfter(c *cib.Configuration, changes []cib.Change, metadata func(agent string) *agents.Metadata) (before, after string) {
+	var was, is []cibcrm.Item
+	for _, change := range changes[:min(len(changes), shownObjects)] {
+		if o, found := cib.FindObject(c, change.Kind, change.ID); found {
+			was = append(was, masked(change.Kind, change.ID, o, metadata)...)
+		}
+		if change.Object != nil {
+			is = append(is, masked(change.Kind, change.ID, *change.Object, metadata)...)
+		}
+	}
+	return unlike(was, is), unlike(is, was)
+}
+
+// masked prints an object without its secrets. Where the agent cannot be asked, every parameter may be one.
+func masked(kind, id string, o cib.Object, metadata func(agent string) *agents.Metadata) []cibcrm.Item {
+	o = o.Clone()
+	doc, err := cib.Apply(&cib.Document{}, []cib.Change{{Kind: kind, ID: id, Object: &o}})
+	if err != nil {
+		return nil // the cluster refuses it, too
+	}
+	hide := func(sets []cib.AttributeSet, secret func(name string) bool) {
+		for _, set := range sets {
+			for i := range set.Pairs {
+				if p := &set.Pairs[i]; !cib.IsReference(p.Value) && secret(p.Name) {
+					p.Value = cib.Hidden
+				}
+			}
+		}
+	}
+	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+		private := func(name string) bool {
+			meta := metadata(cibcrm.AgentName(r))
+			return meta == nil || cib.SecretName(name) || verify.Private(meta, name)
+		}
+		hide(r.Params, private)
+		for _, op := range r.Operations.List {
+			hide(op.Params, private)
+		}
+	})
+	for _, a := range doc.Config.Alerts {
+		hide(a.Params, cib.SecretName)
+		for _, r := range a.Recipients {
+			hide(r.Params, cib.SecretName)
+		}
+	}
+	return cibcrm.Items(&doc.Config, cibcrm.PrintOptions{})
+}
+
+// unlike returns what these statements say and the others do not.
+func unlike(these, others []cibcrm.Item) string {
+	lines := func(text string) (out []string) {
+		for line := range strings.Lines(text) {
+			out = append(out, strings.Trim(line, " \t\n\\"))
+		}
+		return out
+	}
+	other := map[[2]string]string{}
+	for _, x := range others {
+		other[[2]string{x.Keyword, x.ID}] = x.Text
+	}
+	var out []string
+	for _, x := range these {
+		if text := other[[2]string{x.Keyword, x.ID}]; text != x.Text {
+			same := lines(text)
+			own := slices.DeleteFunc(lines(x.Text), func(line string) bool { return !strings.HasPrefix(line, x.Keyword+" ") && slices.Contains(same, line) })
+			out = append(out, strings.Join(own, " "))
+		}
+	}
+	return agents.CleanLine(strings.Join(out, "; "), shownBytes)
+}

@@ -1,0 +1,43 @@
+package daemon
+
+import (
+	"sync"
+	"time"
+)
+
+// maxLately bounds what a lately holds; with one more it forgets all.
+const maxLately = 4096
+
+// lately remembers values for a while. The zero value is ready; it may be used by several goroutines.
+type lately[K comparable, V any] struct {
+	mu   sync.Mutex
+	seen map[K]expiring[V]
+}
+
+type expiring[V any] struct {
+	value V
+	until time.Time
+}
+
+func (l *lately[K, V]) get(key K, now time.Time) (value V, known bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if x := l.seen[key]; now.Before(x.until) {
+		return x.value, true
+	}
+	return value, false
+}
+
+// put remembers a value unless the key has one, and reports whether it did.
+func (l *lately[K, V]) put(key K, value V, now time.Time, lasts time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now.Before(l.seen[key].until) {
+		return false
+	}
+	if l.seen == nil || len(l.seen) >= maxLately {
+		l.seen = map[K]expiring[V]{}
+	}
+	l.seen[key] = expiring[V]{value, now.Add(lasts)}
+	return true
+}

@@ -1,0 +1,11 @@
+package command
+
+import "strings"
+
+// AnomalyPrefix, and the name of a rule of crm/anomaly behind it, is the transient attribute by which a node tells that the rule has fired.
+const AnomalyPrefix = "anomaly-"
+
+// Alarm reports whether a transient attribute is one by which a node calls for an administrator, who removes it after looking.
+func Alarm(attribute string) bool {
+	return attribute == FilesAttribute || strings.HasPrefix(attribute, AnomalyPrefix)
+}
