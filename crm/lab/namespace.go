@@ -2,6 +2,7 @@ package lab
 
 import (
 	"bufio"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -143,10 +144,21 @@ func (h *host) powerOff() error {
 // exec runs a command inside the machine and returns its output.
 func (h *host) exec(timeout time.Duration, argv ...string) (string, error) {
 	args := append([]string{"-t", fmt.Sprint(h.init.Process.Pid), "-n", "-u", "-p", "-m", "--"}, argv...)
-	cmd := exec.Command("nsenter", args...)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "nsenter", args...)
 	cmd.Env = append(os.Environ(), "QUORATE_ROOT="+h.root)
-	timer := time.AfterFunc(timeout, func() { cmd.Process.Kill() })
-	defer timer.Stop()
+	cmd.Cancel = func() error {
+		// The command is killed and not nsenter, which has to reap it: a PID namespace does not end before that (pid_namespaces(7)),
+		// and whoever adopts orphans outside it may never do so.
+		children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%[1]d/children", cmd.Process.Pid))
+		var child int
+		if _, none := fmt.Sscan(string(children), &child); err != nil || none != nil {
+			return cmd.Process.Kill()
+		}
+		return syscall.Kill(child, syscall.SIGKILL)
+	}
+	cmd.WaitDelay = timeout
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		return string(out), fmt.Errorf("%s on %s: %w: %s", strings.Join(argv, " "), h.name, err, strings.TrimSpace(string(out)))
