@@ -55,7 +55,8 @@ type Client struct {
 	out  chan Message
 	gone chan struct{} // closed when the connection has ended
 	// level is that of the runner. Nothing of a higher one is sent before its hello.
-	level atomic.Int64
+	level   atomic.Int64
+	greeted chan struct{} // closed when level is known
 
 	flush   chan struct{} // tells the writer that acknowledgements have waited long enough
 	acked   *time.Timer   // does it
@@ -76,7 +77,7 @@ func NewClient(conn net.Conn, cfg ClientConfig) *Client {
 	if cfg.OnResult == nil {
 		cfg.OnResult = func(agents.Result) {}
 	}
-	c := &Client{cfg: cfg, conn: conn, out: make(chan Message, clientQueue), gone: make(chan struct{}), waiting: map[uint64]chan Message{}, flush: make(chan struct{}, 1)}
+	c := &Client{cfg: cfg, conn: conn, out: make(chan Message, clientQueue), gone: make(chan struct{}), greeted: make(chan struct{}), waiting: map[uint64]chan Message{}, flush: make(chan struct{}, 1)}
 	c.acked = time.AfterFunc(ackTime, func() {
 		select {
 		case c.flush <- struct{}{}:
@@ -144,6 +145,7 @@ func (c *Client) Run(parent context.Context) error {
 		c.level.Store(int64(m.Hello.Level))
 		runs, active, more = append(runs, m.Hello.Runs...), append(active, m.Hello.Active...), m.Hello.More
 	}
+	close(c.greeted)
 	c.cfg.OnActive(active)
 	c.cfg.OnHello(runs)
 	for {
@@ -326,10 +328,25 @@ func (c *Client) SealKey(ctx context.Context) ([]byte, error) {
 // errOldRunner answers what a runner of an earlier release does not know.
 var errOldRunner = errors.New("quorated was started before it was upgraded: restart it")
 
+// needs waits for the runner's hello, and returns an error unless the runner has that level.
+func (c *Client) needs(ctx context.Context, level int64) error {
+	select {
+	case <-c.greeted:
+	case <-c.gone:
+		return ErrGone
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if c.level.Load() < level {
+		return errOldRunner
+	}
+	return nil
+}
+
 // Able reports why the agent or the secrets of a request cannot be had on this machine; nil = they can.
 func (c *Client) Able(ctx context.Context, req agents.Request) error {
-	if c.level.Load() < levelStarted {
-		return errOldRunner
+	if err := c.needs(ctx, levelStarted); err != nil {
+		return err
 	}
 	_, err := c.ask(ctx, Message{Kind: KindAble, Run: &req})
 	return err
@@ -337,8 +354,8 @@ func (c *Client) Able(ctx context.Context, req agents.Request) error {
 
 // Reseal returns a stored secret that is sealed to this runner as one sealed to the runner with that public key.
 func (c *Client) Reseal(ctx context.Context, name string, data, key []byte) ([]byte, error) {
-	if c.level.Load() < levelStarted {
-		return nil, errOldRunner
+	if err := c.needs(ctx, levelStarted); err != nil {
+		return nil, err
 	}
 	m, err := c.ask(ctx, Message{Kind: KindReseal, ID: name, Data: data, Key: key})
 	return m.Data, err
@@ -346,8 +363,8 @@ func (c *Client) Reseal(ctx context.Context, name string, data, key []byte) ([]b
 
 // FeedWatchdog lets the machine's watchdog be fed until a time of CLOCK_MONOTONIC; 0 = it is disarmed. Without an error it is armed.
 func (c *Client) FeedWatchdog(ctx context.Context, until time.Duration) error {
-	if c.level.Load() < levelStarted {
-		return errOldRunner
+	if err := c.needs(ctx, levelStarted); err != nil {
+		return err
 	}
 	_, err := c.ask(ctx, Message{Kind: KindFeed, Until: until})
 	return err
@@ -355,8 +372,8 @@ func (c *Client) FeedWatchdog(ctx context.Context, until time.Duration) error {
 
 // HashOf returns the hash that the audit log has for the record of that number; "" = there is none.
 func (c *Client) HashOf(ctx context.Context, seq uint64) (string, error) {
-	if c.level.Load() < levelStarted {
-		return "", errOldRunner
+	if err := c.needs(ctx, levelStarted); err != nil {
+		return "", err
 	}
 	m, err := c.ask(ctx, Message{Kind: KindHead, Head: &Head{Seq: seq}})
 	return m.ID, err
@@ -364,8 +381,8 @@ func (c *Client) HashOf(ctx context.Context, seq uint64) (string, error) {
 
 // Lines returns records of the audit log as they were written, from the one with that number on; none = there are no more.
 func (c *Client) Lines(ctx context.Context, from uint64) ([]byte, error) {
-	if c.level.Load() < levelRecords {
-		return nil, errOldRunner
+	if err := c.needs(ctx, levelRecords); err != nil {
+		return nil, err
 	}
 	m, err := c.ask(ctx, Message{Kind: KindLines, Head: &Head{Seq: from}})
 	return m.Data, err
@@ -373,8 +390,8 @@ func (c *Client) Lines(ctx context.Context, from uint64) ([]byte, error) {
 
 // Records asks the audit log: an audit.Query as JSON gives an audit.Answer as JSON by gzip.
 func (c *Client) Records(ctx context.Context, query []byte) ([]byte, error) {
-	if c.level.Load() < levelRecords {
-		return nil, errOldRunner
+	if err := c.needs(ctx, levelRecords); err != nil {
+		return nil, err
 	}
 	m, err := c.ask(ctx, Message{Kind: KindRecords, Data: query})
 	return m.Data, err
