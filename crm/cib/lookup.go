@@ -1,5 +1,10 @@
 package cib
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Node is the configuration of a node by its name; nil = it has none.
 func (c *Configuration) Node(name string) *Node {
 	return at(c.Nodes, func(n *Node) bool { return n.Name == name })
@@ -16,6 +21,20 @@ func (n *NodeState) Resource(id string) *ResourceHistory {
 		return nil
 	}
 	return at(n.History, func(h *ResourceHistory) bool { return h.ID == id })
+}
+
+// Active reports whether the newest operation left the resource running, or found it so. One that failed says no: what a failure means is
+// for the policy to say.
+func (h *ResourceHistory) Active() bool {
+	if len(h.Operations) == 0 {
+		return false
+	}
+	newest := slices.MaxFunc(h.Operations, func(a, b HistoryOp) int { return cmp.Compare(a.CallID, b.CallID) })
+	switch newest.RC {
+	case 0, 8, 190, 191: // success, promoted, and both degraded
+		return newest.Operation != "stop" && newest.Operation != "migrate_to"
+	}
+	return false
 }
 
 func at[T any](list []T, is func(*T) bool) *T {

@@ -27,6 +27,21 @@ func arriving(s *command.State, node string) bool {
 	return false
 }
 
+// migratedSince reports whether a live migration has brought the node a resource of which the present decision may not know. The next one is
+// due then, or when what is left of the migration has ended.
+func (l *Leader) migratedSince(node string) bool {
+	if l.state.StatusRevision > l.decided && arriving(l.state, node) {
+		l.dirty = true
+		return true
+	}
+	for name := range l.arriving {
+		if h := l.state.Document.Status.Node(node).Resource(name); h != nil && h.Active() {
+			return true
+		}
+	}
+	return false
+}
+
 // sentAway reports whether what the node of an action did last with its resource was to send it to another one by a live migration. When that one
 // has been forgotten since, a decision takes the resource for active here until it is found there.
 func (l *Leader) sentAway(a *transition.Action) bool {

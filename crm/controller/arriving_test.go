@@ -53,3 +53,23 @@ func TestArriving(t *testing.T) {
 		}
 	}
 }
+
+// The decision that lets a node go was made before a live migration to it ended.
+func TestLeader_TargetOfAnEndedMigrationStays(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "n1", "n2")
+	b.graph = graph(migrate(1, "vm", "n1", "n2"), op(2, "vm_from_0 n2", 0), op(3, "vm_stop_0 n1", 1))
+	b.graph.Synapses[1].Action.Task, b.graph.Synapses[1].Action.Key = "migrate_from", "vm_migrate_from_0"
+	b.expect("migration", b.settle(), "vm_migrate_to_0 n1")
+	b.graph = graph(transition.Synapse{Action: action(1, "n2", transition.Operation{Kind: transition.ClusterOp, Task: "do_shutdown", Key: "do_shutdown"})})
+	b.change()
+	b.now = time.Second
+	b.settle()
+	b.finish("vm_migrate_to_0", 0)
+	b.expect("migration", b.settle(), "vm_migrate_from_0 n2")
+	b.finish("vm_migrate_from_0", 0)
+	b.expect("migration", b.settle(), "vm_stop_0 n1")
+	if b.s.Member("n2").Incarnation == 0 {
+		t.Fatal("n2 may go while vm runs there")
+	}
+}

@@ -19,7 +19,8 @@ type walker struct {
 	dispatch command.Dispatch
 	deferred []Deferral
 	handing  map[string]int // actions of dispatch by node
-	all      bool           // what has the highest priority begins at any time, the rest only when no newer decision is due
+	unheard  map[string][]hearsay
+	all      bool // what has the highest priority begins at any time, the rest only when no newer decision is due
 }
 
 // walk starts every action of the present transition that may start now.
@@ -28,7 +29,7 @@ func (l *Leader) walk(wall time.Time) {
 		return
 	}
 	l.calmAt = 0
-	w := walker{l: l, wall: wall, handing: map[string]int{}, all: l.fresh || !l.dirty && !l.configured && l.asked == nil}
+	w := walker{l: l, wall: wall, handing: map[string]int{}, unheard: l.unheard(), all: l.fresh || !l.dirty && !l.configured && l.asked == nil}
 	for _, t := range l.tails {
 		w.pass(t.progress, t.transition, t.inFlight, t.kept)
 		if w.all {
@@ -109,6 +110,9 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 				if on := w.occupied(a.Node); !last || len(on) > 0 {
 					return w.deferFor(a, on...)
 				}
+				if l.migratedSince(a.Node) {
+					return w.deferAction(a, WaitsForOperation, "a live migration has brought a service to "+a.Node, "that service has left it again")
+				}
 				l.left = append(l.left, a.Node)
 			}
 			return transition.Done
@@ -143,6 +147,9 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			if len(ops) > 0 {
 				return w.deferFor(a, ops...)
 			}
+		}
+		if w.reliesOnHearsay(a) {
+			return transition.Deferred
 		}
 		if (a.Task == "promote" || recurring(a) && l.sentAway(a)) && p.Undone(func(b *transition.Action) bool { return probesOther(b, a) }) {
 			return w.deferAction(a, WaitsForOperation, "it is not known yet whether it is active, or promoted, on another node", "the other nodes have answered")

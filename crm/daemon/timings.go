@@ -178,17 +178,9 @@ func (t *timings) away() []api.Lost {
 // active are the services that ran on a node, by the newest operation of each.
 func active(doc *cib.Document, node string) map[string]bool {
 	out := map[string]bool{}
-	for i := range doc.Status.Nodes {
-		n := &doc.Status.Nodes[i]
-		if n.Name != node {
-			continue
-		}
+	if n := doc.Status.Node(node); n != nil {
 		for _, h := range n.History {
-			if h.Class == agents.ClassFence || len(h.Operations) == 0 {
-				continue
-			}
-			newest := slices.MaxFunc(h.Operations, func(a, b cib.HistoryOp) int { return cmp.Compare(a.CallID, b.CallID) })
-			if newest.RC == int(agents.RCOK) && newest.Operation != string(agents.OpStop) && newest.Operation != string(agents.OpMigrateTo) || newest.RC == int(agents.RCRunningPromoted) {
+			if h.Class != agents.ClassFence && h.Active() {
 				out[h.ID] = true
 			}
 		}

@@ -56,6 +56,7 @@ type row struct {
 	released bool
 	off      bool          // its machine has lost power since: where the others can but wait for that, it is enough that it is so
 	at       time.Duration // when it was released, or lost with its machine
+	began    time.Duration // when it was started last
 	stopped  bool          // by an agent
 	alone    bool          // by a node without quorum, of which the others need not know
 }
@@ -93,7 +94,7 @@ func (l *ledger) start(m *machine, resource string) {
 	if r.last != "" && r.last != m.name && !r.released && !r.off {
 		l.w.violate("I2", "%s starts on %s, but it was active last on %s and nothing proves that it is not any more", resource, m.name, r.last)
 	}
-	r.active[m.name] = true
+	r.active[m.name], r.began = true, l.w.now
 	r.last, r.released, r.off, r.stopped, r.alone, r.ready, r.unseen = m.name, false, false, false, false, false, false
 }
 

@@ -42,3 +42,18 @@ func TestBlackout(t *testing.T) {
 		})
 	}
 }
+
+// TestBlackout_DatabaseBootsLast: the log still says that the database runs on the machine that is not back yet. What is ordered after it
+// does not start on that word (I11).
+func TestBlackout_DatabaseBootsLast(t *testing.T) {
+	scriptedOf(t, 3, func(w *world) {
+		m := w.machineByName(w.ledger.holders("db3")[0])
+		w.operator.ban("site", m.name, true)
+		w.finish()
+		m.noPower = true
+		w.blackout()
+		w.run(w.now + 30*time.Second)
+		w.lit(m)
+		w.operator.ban("site", "", false)
+	})
+}

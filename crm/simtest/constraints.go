@@ -48,7 +48,7 @@ func (l *ledger) startAllowed(m *machine, resource string) {
 		}
 		if r := l.row(c[0]); r.alone {
 			continue
-		} else if r.stopped || r.released && w.now-r.at > downGrace {
+		} else if r.stopped || r.released && w.now-r.at > downGrace || r.began < w.blackAt { // nothing outlives a blackout
 			w.violate("I11", "%s starts on %s, but %s, which comes first, is not active", resource, m.name, c[0])
 		}
 	}

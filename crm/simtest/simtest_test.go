@@ -22,7 +22,7 @@ import (
 
 var (
 	seedFlag  = flag.Uint64("seed", 0, "run this seed alone and show its trace (0 = the usual seeds)")
-	debugFlag = flag.Bool("debug", false, "with -seed: debug notes and decisions in the trace")
+	debugFlag = flag.Bool("debug", false, "with -seed: debug notes and decisions in the trace, and no search for a smaller schedule")
 	fromFlag  = flag.Uint64("from", 1, "with -many: the first seed")
 	nodesFlag = flag.Int("nodes", 0, "with -seed or -many: the number of nodes (0 = 3 or 5, by the seed)")
 	keepFlag  = flag.String("keep", "", "with -seed: only the faults with these numbers, such as 3,7 (- = none)")
@@ -204,6 +204,9 @@ func TestSeed(t *testing.T) {
 	t.Logf("%v virtual, %d events, %v real, %d writes, %d reads, %d unknown, %d fencings, hash %x\n%v", r.Virtual, r.Events, time.Since(start), r.Writes, r.Reads, r.Unknown, r.Fenced, r.Hash, r.Hits)
 	if r.Err == nil && testing.Verbose() {
 		t.Log(strings.Join(r.Trace, "\n"))
+	}
+	if r.Err != nil && cfg.Verbose {
+		t.Fatalf("%v\n%s", r.Err, strings.Join(r.Trace, "\n"))
 	}
 	fail(t, r, cfg)
 }

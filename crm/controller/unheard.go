@@ -1,0 +1,52 @@
+package controller
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/crm/transition"
+)
+
+// hearsay is a resource that the log has as active on a node whose process the leader has not heard. After a loss of power of all machines the
+// log says what ran before, until each node is back or given up. A decision believes it, and would start what needs that resource.
+type hearsay struct {
+	resource, node string
+	until          time.Duration // when the node is given up
+}
+
+// unheard finds such resources, by their family; nil = there are none.
+func (l *Leader) unheard() (families map[string][]hearsay) {
+	for _, v := range l.view {
+		if v.Reachable || v.ComesBy <= l.now {
+			continue
+		}
+		m, st := l.state.Member(v.Name), l.state.Document.Status.Node(v.Name)
+		if m == nil || st == nil || !m.Online || m.Incarnation == v.Incarnation {
+			continue
+		}
+		for i := range st.History {
+			if h := &st.History[i]; h.Active() {
+				if families == nil {
+					families = map[string][]hearsay{}
+				}
+				family := l.family(h.ID)
+				families[family] = append(families[family], hearsay{familyName(h.ID), v.Name, v.ComesBy})
+			}
+		}
+	}
+	return families
+}
+
+// reliesOnHearsay defers an action that brings a resource up while it is not known whether a related one still runs.
+func (w *walker) reliesOnHearsay(a *transition.Action) bool {
+	if w.unheard == nil || !buildsUp(a) || recurring(a) {
+		return false
+	}
+	for _, h := range w.unheard[w.l.family(a.Resource.ID)] {
+		if h.resource != familyName(a.Resource.ID) {
+			w.deferUntil(a, h.until, WaitsForMembers, h.resource+" was last known to run on "+h.node+", which has not been heard since "+w.l.cfg.Node+" was started",
+				h.node+" joins, or is fenced when the time is over")
+			return true
+		}
+	}
+	return false
+}
