@@ -174,7 +174,9 @@ type Node struct {
 	started     bool
 	conf        bool // a change of the raft members is under way
 	resendAt    membership.Instant
+	gatherSince membership.Instant // when the oldest result that waits came
 	gatherUntil membership.Instant // 0 = no results wait for others
+	refillBy    membership.Instant // until when more operations are expected for the last large lot of results
 	question    uint64             // number of the one that is out; 0 = none
 	asked       uint64             // questions so far
 	dropped     []command.Kind     // proposals that were dropped, for retryAt
@@ -503,7 +505,9 @@ func (n *Node) leaderHeard() bool {
 
 // While a node has far more to do than it can run at a time, its results travel together: each entry costs every node a save
 // and a copy of the node's history, and nothing that follows could begin here at once. Failures, and what a recurring monitor found, never wait.
+// After a large lot the node counts as busy for refillTime, in which the next operations come.
 const (
+	refillTime    = 100 * time.Millisecond
 	gatherTime    = time.Second
 	gatherResults = 96
 	gatherRuns    = 2 * executor.DefaultParallel

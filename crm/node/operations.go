@@ -70,18 +70,25 @@ func (n *Node) sendResults() {
 // gathers reports whether results wait for more of them.
 func (n *Node) gathers() bool {
 	waiting, urgent := n.member.Unsent()
-	if waiting == 0 || waiting >= gatherResults || urgent || len(n.runs) < gatherRuns {
-		n.gatherUntil = 0
-		return false
-	}
 	if n.gatherUntil == 0 {
-		n.gatherUntil = n.now.Add(gatherTime)
+		n.gatherSince = n.now
 	}
-	if n.now < n.gatherUntil {
-		return true
+	until := n.now
+	switch {
+	case waiting == 0 || urgent || len(n.runs) == 0:
+	case waiting >= gatherResults:
+		n.refillBy = n.now.Add(refillTime)
+	case len(n.runs) >= gatherRuns:
+		until = n.gatherSince.Add(gatherTime)
+	case waiting >= gatherRuns: // it has run low: the leader hands out more when it hears of that
+		n.refillBy = n.now.Add(refillTime)
+	default:
+		until = n.refillBy
 	}
-	n.gatherUntil = 0
-	return false
+	if n.gatherUntil = 0; n.now < until {
+		n.gatherUntil = until
+	}
+	return n.gatherUntil != 0
 }
 
 // do hands an operation to the executor, the fencing core, or answers it at once.
