@@ -5,12 +5,14 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/netip"
 	"os"
+	"reflect"
 	"slices"
 	"sync"
 	"syscall"
@@ -725,8 +727,13 @@ func (n *network) MembersChanged(s *command.State) {
 	n.d.wakeRounds() // other voters, perhaps
 	n.mu.Lock()
 	ctx := n.ctx
+	// That a member came or went changes nothing here, and to check the certificate of each connection again would hold up a failover.
+	same := reflect.DeepEqual(n.layout, l) && slices.EqualFunc(n.trust.CAs, s.CAs, func(c *x509.Certificate, der []byte) bool { return bytes.Equal(c.Raw, der) })
 	n.layout = l
 	n.mu.Unlock()
+	if same {
+		return
+	}
 	if err := n.trustIn(l, s.CAs); err != nil {
 		n.d.log.Error("trusted CAs of the document", "error", err)
 		return
