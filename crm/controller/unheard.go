@@ -13,10 +13,13 @@ type hearsay struct {
 	until          time.Duration // when the node is given up
 }
 
+// lossDelay is how soon it is looked again at a node whose time is over, and which is not yet recorded as lost.
+const lossDelay = 100 * time.Millisecond
+
 // unheard finds such resources, by their family; nil = there are none.
 func (l *Leader) unheard() (families map[string][]hearsay) {
 	for _, v := range l.view {
-		if v.Reachable || v.ComesBy <= l.now {
+		if v.Reachable || v.ComesBy == 0 || v.Incarnation != 0 && v.ComesBy <= l.now {
 			continue
 		}
 		m, st := l.state.Member(v.Name), l.state.Document.Status.Node(v.Name)
@@ -29,7 +32,7 @@ func (l *Leader) unheard() (families map[string][]hearsay) {
 					families = map[string][]hearsay{}
 				}
 				family := l.family(h.ID)
-				families[family] = append(families[family], hearsay{familyName(h.ID), v.Name, v.ComesBy})
+				families[family] = append(families[family], hearsay{familyName(h.ID), v.Name, max(v.ComesBy, l.now+lossDelay)})
 			}
 		}
 	}
