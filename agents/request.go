@@ -41,6 +41,8 @@ type Request struct {
 
 	// Kept is what the runner knows of the start of the resource, for all that is done with it until it has stopped; nil = nothing.
 	Kept *Kept `cbor:"-"`
+	// Profile confines the run; nil = nothing does. The runner alone sets it.
+	Profile *Profile `cbor:"-"`
 }
 
 // Kept is how a resource was last started, besides its agent and its parameters.

@@ -54,6 +54,7 @@ const (
 	KindStale    Kind = 18 // node: Seq; answered with Stale
 	KindDump     Kind = 17 // node: Seq, Dump; answered with Dump, and Data, the next piece
 	KindName     Kind = 19 // node: Seq, Class, a database of getent, and ID, a name or number; answered with ID, the entry
+	KindResolve  Kind = 20 // node: Seq, ID, a reference, and Run with Sealed alone; answered without Error if it can be resolved
 )
 
 // maxLines is about how many bytes of the audit log an answer has.
@@ -110,6 +111,9 @@ const levelDumps = 3
 
 // levelNames is the level of a runner that asks the name service for users and groups.
 const levelNames = 4
+
+// levelResolve is the level of a runner that tries references for "crm secret check".
+const levelResolve = 5
 
 // reduce takes out of a message for the runner what that does not know.
 func reduce(m Message, level int) Message {

@@ -48,7 +48,7 @@ func (r *Runner) refuse(req agents.Request, res agents.Result) agents.Result {
 // runStarted runs an operation of a resource with what it was started with, and tells whether the request said otherwise.
 func (r *Runner) runStarted(ctx context.Context, req agents.Request, d *started) (res agents.Result, otherwise bool) {
 	req, otherwise = d.Start.Apply(req)
-	req.Agent, req.Kept = d.Agent, r.cfg.Started.kept(d)
+	req.Agent, req.Kept, req.Profile = d.Agent, r.cfg.Started.kept(d), d.Profile
 	class := r.cfg.Classes[d.Agent.Class]
 	if class == nil {
 		return r.refuse(req, agents.Refused(req, agents.StatusNotInstalled, agents.RCNotInstalled, fmt.Sprintf("agents of class %s cannot be run here", d.Agent.Class))), otherwise
@@ -96,6 +96,10 @@ func (r *Runner) runAsked(ctx context.Context, req agents.Request, d *started) a
 			return r.unable(req, d, subprocess.FindResult(req, err))
 		}
 	}
+	if now.Profile = r.cfg.Profile(now.Agent, req.Resource); d.known() && d.Agent == now.Agent {
+		now.Profile = d.Profile
+	}
+	req.Profile = now.Profile
 	plain, secrets, err := r.cfg.Secrets.Resolve(ctx, req.Params, req.Sealed)
 	if err != nil && d != nil && req.Operation == agents.OpStop {
 		plain, secrets = r.cfg.Secrets.possible(ctx, req.Params, req.Sealed, d.Secrets)
@@ -212,5 +216,6 @@ func (r *Runner) runFence(ctx context.Context, req agents.Request) agents.Result
 		}
 	}
 	r.fencings.put(&req, nil)
+	req.Profile = r.cfg.Profile(req.Agent, req.Resource)
 	return r.carryOut(ctx, class, req, plain, secrets)
 }

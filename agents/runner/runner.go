@@ -104,8 +104,10 @@ type Config struct {
 	Watchdog Watchdog
 	Dumps    *DumpsConfig // nil = there are none
 	Names    *Names       // nil = nobody asks the name service
-	Audit    Auditor
-	Logger   hclog.Logger // nil = none
+	// Profile finds what confines the runs of a resource; nil = nothing does.
+	Profile func(agent agents.Ref, instance string) *agents.Profile
+	Audit   Auditor
+	Logger  hclog.Logger // nil = none
 }
 
 // Runner holds the runs of agents. Make it with New.
@@ -145,6 +147,9 @@ type entry struct {
 func New(cfg Config) (*Runner, error) {
 	if cfg.Audit == nil {
 		return nil, errors.New("runner: an audit log is needed")
+	}
+	if cfg.Profile == nil {
+		cfg.Profile = func(agents.Ref, string) *agents.Profile { return nil }
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()
@@ -264,7 +269,7 @@ func ended(err error) bool {
 // of those that finished.
 func (r *Runner) attach(l *link) error {
 	r.mu.Lock()
-	hello := &Hello{Version: Version, Level: levelNames, Active: r.cfg.Started.recorded()}
+	hello := &Hello{Version: Version, Level: levelResolve, Active: r.cfg.Started.recorded()}
 	var results []agents.Result
 	for _, id := range slices.Sorted(maps.Keys(r.runs)) {
 		e := r.runs[id]
@@ -334,7 +339,7 @@ func (r *Runner) take(l *link, m Message) error {
 			}
 		}
 		r.mu.Unlock()
-	case KindMetadata, KindList, KindAble, KindReseal:
+	case KindMetadata, KindList, KindAble, KindReseal, KindResolve:
 		return r.query(l, m)
 	case KindSealKey:
 		answer := Message{Kind: KindAnswer, Seq: m.Seq, Data: r.cfg.Secrets.SealKey()}
@@ -466,6 +471,9 @@ func (r *Runner) record(req agents.Request, res agents.Result, exe agents.Execut
 		"file": exe.File, "sha256": exe.SHA256, "args": exe.Args, "env": exe.EnvNames, "uid": exe.UID, "pid": exe.PID, "cgroup": exe.Cgroup,
 		"output_sha256": exe.OutputSHA256, "output_bytes": exe.OutputBytes, "killed": exe.Killed, "leftover": exe.Leftover,
 	}
+	if req.Profile != nil {
+		data["profile"] = req.Profile.Name
+	}
 	if len(references) > 0 {
 		data["secrets"] = references
 	}
@@ -527,7 +535,7 @@ func (r *Runner) deliver(l *link, res agents.Result) {
 // query answers a request for metadata or a list in a goroutine of its own.
 func (r *Runner) query(l *link, m Message) error {
 	class := m.Class
-	if m.Kind == KindAble && m.Run == nil {
+	if (m.Kind == KindAble || m.Kind == KindResolve) && m.Run == nil {
 		return fmt.Errorf("question without request: %w", ErrProtocol)
 	}
 	if m.Kind == KindMetadata {
@@ -552,6 +560,8 @@ func (r *Runner) query(l *link, m Message) error {
 		var err error
 		if m.Kind == KindAble {
 			err = r.able(r.ctx, *m.Run)
+		} else if m.Kind == KindResolve {
+			_, err = r.cfg.Secrets.one(r.ctx, strings.TrimPrefix(m.ID, SecretPrefix), m.Run.Sealed)
 		} else if m.Kind == KindReseal {
 			answer.Data, err = r.reseal(m.ID, m.Data, m.Key)
 		} else if a := r.cfg.Classes[class]; a == nil {

@@ -42,6 +42,8 @@ type SecretsConfig struct {
 	Exec map[string][]string
 	// Launcher runs them; nil = there are none.
 	Launcher *subprocess.Launcher
+	// Fetcher asks Vault, Consul and DNS; nil = only helpers with these names do.
+	Fetcher *Fetcher
 	// Key opens the secrets of ref:store:NAME; nil = there are none.
 	Key *sealed.Key
 }
@@ -99,12 +101,12 @@ func (s *Secrets) resolve(ctx context.Context, params map[string]string, stored 
 			plain[name] = params[name]
 			continue
 		}
-		value, err := "", errors.New("no source of secrets is configured")
-		if s != nil {
-			value, err = s.one(ctx, ref, stored)
-		}
-		if old, found := kept[name]; err != nil && found {
-			value, err = old, nil
+		// An address says what was started, not how to get at it: with a newer one a stop would leave the old one up.
+		value, known := kept[name]
+		if !known || !strings.HasPrefix(ref, "dns:") {
+			if now, failure := s.one(ctx, ref, stored); failure == nil || !known {
+				value, err = now, failure
+			}
 		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("parameter %s: %w: %w", name, ErrSecret, err)
@@ -132,6 +134,9 @@ func (s *Secrets) possible(ctx context.Context, params map[string]string, stored
 
 // one resolves KIND:NAME.
 func (s *Secrets) one(ctx context.Context, ref string, stored map[string][]byte) (string, error) {
+	if s == nil {
+		return "", errors.New("no source of secrets is configured")
+	}
 	kind, name, found := strings.Cut(ref, ":")
 	if !found || name == "" {
 		return "", fmt.Errorf("reference %q: expected ref:KIND:NAME", agents.CleanLine(SecretPrefix+ref, agents.MaxNameLength))
@@ -147,17 +152,12 @@ func (s *Secrets) one(ctx context.Context, ref string, stored map[string][]byte)
 		value, err = s.variable(name)
 	case "exec":
 		value, err = s.helper(ctx, name)
-	case "vault", "dns":
-		// PATH#KEY: this process does not use the network, the helper of that name does.
-		words := strings.SplitN(name, "#", 2)
-		if strings.HasPrefix(words[0], "-") {
-			return "", fmt.Errorf("%s %s: a name must not begin with a dash", kind, agents.CleanLine(name, agents.MaxReason))
-		}
-		value, err = s.helper(ctx, kind, words...)
+	case "vault", "consul", "dns":
+		value, err = s.fetched(ctx, kind, name)
 	case "store":
 		value, err = s.stored(name, stored)
 	default:
-		return "", fmt.Errorf("kind %q is not known here: expected file, credential, env, exec, store, vault or dns", agents.CleanLine(kind, agents.MaxNameLength))
+		return "", fmt.Errorf("kind %q is not known here: expected file, credential, env, exec, store, vault, consul or dns", agents.CleanLine(kind, agents.MaxNameLength))
 	}
 	if err != nil {
 		return "", err

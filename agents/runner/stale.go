@@ -37,6 +37,12 @@ type glimpse struct {
 	twice bool
 }
 
+// costly reports whether it takes a program to resolve KIND:NAME.
+func costly(ref string) bool {
+	kind, _, _ := strings.Cut(ref, ":")
+	return kind == "exec" || kind == "vault" || kind == "consul"
+}
+
 // stale lists what runs with secrets that are others now.
 func (r *Runner) stale(ctx context.Context, now time.Time) (list []Stale) {
 	s := &r.stales
@@ -45,9 +51,7 @@ func (r *Runner) stale(ctx context.Context, now time.Time) (list []Stale) {
 	helpers := s.helped.IsZero() || now.Sub(s.helped) >= staleHelpers
 	asked := map[string]bool{}
 	look := func(ref string) (string, bool) {
-		kind, _, _ := strings.Cut(ref, ":")
-		helper := kind == "exec" || kind == "vault"
-		if !asked[ref] && (!helper || helpers) {
+		if !asked[ref] && (!costly(ref) || helpers) {
 			asked[ref] = true
 			value, err := r.cfg.Secrets.one(ctx, ref, nil)
 			if old, known := s.seen[ref]; err != nil {
@@ -89,8 +93,7 @@ func (r *Runner) stale(ctx context.Context, now time.Time) (list []Stale) {
 		s.helped = now
 	}
 	maps.DeleteFunc(s.seen, func(ref string, _ glimpse) bool { // nothing uses it any more
-		kind, _, _ := strings.Cut(ref, ":")
-		return !asked[ref] && (helpers || kind != "exec" && kind != "vault")
+		return !asked[ref] && (helpers || !costly(ref))
 	})
 	return list
 }

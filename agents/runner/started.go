@@ -59,6 +59,8 @@ type started struct {
 	SHA256  string            `cbor:"6,keyasint,omitempty"`
 	// Stopped says that the resource has stopped. That is written down only where all without a record may be active.
 	Stopped bool `cbor:"7,keyasint,omitempty"`
+	// Profile stays until the stop: as another user the agent might not find its service, or not be allowed to end it.
+	Profile *agents.Profile `cbor:"8,keyasint,omitempty"`
 }
 
 // known reports whether the record says how the resource was started.

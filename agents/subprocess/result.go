@@ -102,6 +102,14 @@ func (l *Launcher) RunAgent(ctx context.Context, req agents.Request, program Pro
 	if spec.User != nil {
 		exe.UID = int(spec.User.UID)
 	}
+	if p := req.Profile; p != nil && p.User != nil {
+		exe.UID = int(p.User.UID)
+	}
+	done, err := confine(&spec, &req)
+	defer done()
+	if err != nil {
+		return agents.Refused(req, agents.StatusError, agents.RCGeneric, err.Error()), exe
+	}
 	for _, v := range spec.Env {
 		name, _, _ := strings.Cut(v, "=")
 		exe.EnvNames = append(exe.EnvNames, name)

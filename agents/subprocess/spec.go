@@ -3,6 +3,7 @@ package subprocess
 import (
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -13,12 +14,6 @@ import (
 type Credential struct {
 	UID, GID uint32
 	Groups   []uint32
-}
-
-// Limit is one resource limit (RLIMIT_*); both soft and hard are set.
-type Limit struct {
-	Resource int
-	Value    uint64
 }
 
 // Spec describes one run.
@@ -34,14 +29,12 @@ type Spec struct {
 	Tail    int           // bytes of the end of each stream to keep, 0 to MaxTail
 	Output  io.Writer     // gets all of standard output as it comes, and may hold the program up; nil = nobody does
 	User    *Credential   // nil = as this process
-	// Limits are set right after the start: the first instructions of the program run without them. Limits
-	// that must hold from the first on belong on this process, from which all inherit. Together with User they
-	// need CAP_SYS_RESOURCE.
-	Limits []Limit
 	// Label says in the journal what the run is for; one line.
 	Label string
 	// Started, if not nil, is called with the pid and control group once the program runs.
 	Started func(pid int, cgroup, mark string)
+
+	script *os.File // becomes descriptor 3; nil = there is none
 }
 
 // Outcome is how a run ended.

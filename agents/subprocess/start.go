@@ -56,6 +56,9 @@ func (l *Launcher) start(spec *Spec) (*run, error) {
 		Files: []*os.File{in, outW, errW},
 		Sys:   &syscall.SysProcAttr{Setsid: true},
 	}
+	if spec.script != nil {
+		attr.Files = append(attr.Files, spec.script)
+	}
 	if attr.Dir == "" {
 		attr.Dir = "/"
 	}
@@ -78,18 +81,6 @@ func (l *Launcher) start(spec *Spec) (*run, error) {
 	r.pid = r.proc.Pid
 	// What the daemon is spared by the kernel when memory is short is not for services (proc(5), oom_score_adj). It may have ended.
 	_ = os.WriteFile(fmt.Sprintf("/proc/%d/oom_score_adj", r.pid), []byte("0"), 0)
-	for _, limit := range spec.Limits {
-		// The process may be gone already; a limit that cannot be set (above the hard limit, without
-		// privilege) must not let the program run without it.
-		rl := unix.Rlimit{Cur: limit.Value, Max: limit.Value}
-		if err := unix.Prlimit(r.pid, limit.Resource, &rl, nil); err != nil && !errors.Is(err, unix.ESRCH) {
-			l.killTree(r)
-			l.reap(r)
-			l.dropGroup(r)
-			l.journal.leave(r.entry)
-			return fail(fmt.Errorf("set limit %d to %d: %w", limit.Resource, limit.Value, err), outR, errR, r.stdin)
-		}
-	}
 	r.out, r.err = newCapture(outR, spec.Head, spec.Tail, spec.Output), newCapture(errR, 0, spec.Tail, nil)
 	if r.stdin != nil {
 		r.feeding.Go(func() {

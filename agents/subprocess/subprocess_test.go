@@ -18,6 +18,8 @@ import (
 
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
+
+	"github.com/quorate/quorate/agents"
 )
 
 // kinds are the ways to end a run that this machine has. "none" is always there.
@@ -278,7 +280,6 @@ func TestExec_Errors(t *testing.T) {
 		{"environment", Spec{Path: ok, Timeout: 1, Env: []string{"=x"}}, "NAME=VALUE"},
 		{"missing", Spec{Path: ok + "x", Timeout: time.Second}, "no such file"},
 		{"no interpreter", Spec{Path: noInterpreter, Timeout: time.Second}, "no such file"},
-		{"limit above the hard limit", Spec{Path: script(t, "sleep 10"), Env: basic, Timeout: time.Second, Limits: []Limit{{99, 1}}}, "limit"},
 	}
 	for _, tt := range tests {
 		if o, err := l.Exec(context.Background(), tt.spec); err == nil || !strings.Contains(err.Error(), tt.want) {
@@ -303,8 +304,12 @@ func groupsIn(entries []os.DirEntry) (names []string) {
 }
 
 func TestExec_Limits(t *testing.T) {
+	if _, err := os.Stat(setpriv); err != nil {
+		t.Skip("needs setpriv of util-linux")
+	}
 	l := launcher(t, "")
-	spec := Spec{Path: script(t, `sleep 0.2; ulimit -n`), Env: basic, Timeout: 10 * time.Second, Tail: 200, Limits: []Limit{{unix.RLIMIT_NOFILE, 77}}}
+	spec := Spec{Path: script(t, `ulimit -n`), Env: basic, Timeout: 10 * time.Second, Tail: 200}
+	spec.Confine(&agents.Profile{Limits: map[string]uint64{"nofile": 77}})
 	o, err := l.Exec(context.Background(), spec)
 	if err != nil || string(o.Stdout.Tail) != "77\n" {
 		t.Errorf("Exec() = %q, %v, want 77", o.Stdout.Tail, err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/quorate/quorate/agents/fetch"
 	"github.com/quorate/quorate/crm/daemon"
 	"github.com/quorate/quorate/crm/version"
 )
@@ -30,6 +31,14 @@ func main() {
 				err := daemon.RunNode(context.Background(), daemon.Options{Root: c.String("root")})
 				if err != nil {
 					return cli.Exit("quorated: "+err.Error(), daemon.ExitCode(err))
+				}
+				return nil
+			},
+		}, {
+			Name: "fetch", Hidden: true,
+			Action: func(c *cli.Context) error {
+				if err := fetch.Serve(c.Context, os.Stdin, os.Stdout); err != nil {
+					return cli.Exit(err, 1)
 				}
 				return nil
 			},

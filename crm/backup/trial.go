@@ -2,6 +2,7 @@ package backup
 
 import (
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -84,42 +85,23 @@ func Try(c *Content, now time.Time) (*Trial, error) {
 	return t, nil
 }
 
-// References lists the references to secrets in a configuration, each once.
-func References(doc *cib.Document) (refs []string) {
-	look := func(sets []cib.AttributeSet) {
-		for i := range sets {
-			for _, p := range sets[i].Pairs {
-				if cib.IsReference(p.Value) && !slices.Contains(refs, p.Value) {
-					refs = append(refs, p.Value)
-				}
-			}
-		}
-	}
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		look(r.Params)
-		for i := range r.Operations.List {
-			look(r.Operations.List[i].Params)
-		}
-	})
-	for i := range doc.Config.Alerts {
-		look(doc.Config.Alerts[i].Params)
-	}
-	slices.Sort(refs)
-	return refs
-}
-
-// SecretFile is the name below /etc/quorate of the file that a reference means; "" = it means another thing.
+// SecretFile is the name below the folder of settings of the file that a reference means; "" = it means another thing. That
+// folder is /etc/quorate, or etc below the root of a node.
 func SecretFile(ref string) string {
-	kind, name, ok := cib.ParseReference(ref)
-	if name = strings.TrimPrefix(name, "/etc/quorate/"); !ok || kind != "file" || strings.HasPrefix(name, "/") {
+	path, _ := strings.CutPrefix(ref, cib.ReferencePrefix+"file:")
+	name, found := strings.CutPrefix(path, "/etc/quorate/secrets/")
+	if !found {
+		_, name, found = strings.Cut(path, "/etc/secrets/")
+	}
+	if path == ref || !found || !fs.ValidPath(name) {
 		return ""
 	}
-	return name
+	return "secrets/" + name
 }
 
 // lacks names references whose secret is not in the backup.
 func (c *Content) lacks(doc *cib.Document) (list []string) {
-	for _, ref := range References(doc) {
+	for _, ref := range cib.SecretReferences(&doc.Config) {
 		kind, name, _ := cib.ParseReference(ref)
 		_, file := c.Etc[SecretFile(ref)]
 		if kind == "store" && slices.ContainsFunc(c.Secrets, func(s Secret) bool { return s.Name == name }) || kind == "file" && file {

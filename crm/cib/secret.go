@@ -9,7 +9,7 @@ import (
 const ReferencePrefix = "ref:"
 
 // ReferenceKinds are the kinds of references to secrets.
-var ReferenceKinds = []string{"file", "env", "exec", "credential", "store", "vault", "dns"}
+var ReferenceKinds = []string{"file", "env", "exec", "credential", "store", "vault", "consul", "dns"}
 
 // IsReference reports whether a value begins as a reference to a secret does.
 func IsReference(value string) bool { return strings.HasPrefix(value, ReferencePrefix) }
@@ -84,6 +84,21 @@ func WithoutSecrets(doc *Document) *Document {
 	return out
 }
 
+// SecretReferences lists the references to secrets in a configuration, sorted and each once.
+func SecretReferences(c *Configuration) (refs []string) {
+	eachParams(c, func(sets []AttributeSet) {
+		for i := range sets {
+			for _, p := range sets[i].Pairs {
+				if IsReference(p.Value) {
+					refs = append(refs, p.Value)
+				}
+			}
+		}
+	})
+	slices.Sort(refs)
+	return slices.Compact(refs)
+}
+
 // eachParams calls f with the parameters of resources, of their operations and of alerts.
 func eachParams(c *Configuration, f func([]AttributeSet)) {
 	EachResource(c, func(r, _ *Resource) {
@@ -94,5 +109,8 @@ func eachParams(c *Configuration, f func([]AttributeSet)) {
 	})
 	for i := range c.Alerts {
 		f(c.Alerts[i].Params)
+		for _, r := range c.Alerts[i].Recipients {
+			f(r.Params)
+		}
 	}
 }

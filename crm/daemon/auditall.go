@@ -12,7 +12,7 @@ import (
 
 // patience is how long a member may take for the answer.
 func (m *pastNotice) patience() time.Duration {
-	if len(m.Audit) > 0 || len(m.Copies) > 0 {
+	if len(m.Audit) > 0 || len(m.Copies) > 0 || m.Secrets {
 		return pastAudit
 	}
 	if m.Dump != nil {

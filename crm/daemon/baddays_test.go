@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/agents/fetch"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/store/command"
@@ -46,6 +47,13 @@ func TestMain(m *testing.M) {
 			fmt.Fprintln(os.Stderr, "quorated:", err)
 		}
 		os.Exit(ExitCode(err))
+	}
+	if len(os.Args) == 2 && os.Args[1] == "fetch" {
+		if err := fetch.Serve(context.Background(), os.Stdin, os.Stdout); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
 	}
 	os.Exit(m.Run())
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
+	"github.com/quorate/quorate/agents/fetch"
 	"github.com/quorate/quorate/agents/lsb"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
@@ -76,6 +77,12 @@ type Config struct {
 	listen    []netip.AddrPort
 	// SecretHelpers are the programs of ref:exec:NAME, with their arguments, by name.
 	SecretHelpers map[string][]string `toml:"secret-helpers"`
+	// Vault, Consul and DNS are where references of these kinds are looked up.
+	Vault  fetch.Source `toml:"vault"`
+	Consul fetch.Source `toml:"consul"`
+	DNS    fetch.Source `toml:"dns"`
+	// Profiles confine agents; the first one that matches counts.
+	Profiles []ProfileConfig `toml:"profile"`
 	// Watchdog resets this machine when the cluster cannot count on it any more.
 	Watchdog WatchdogConfig `toml:"watchdog"`
 	// Audit bounds the audit log.
@@ -85,7 +92,7 @@ type Config struct {
 }
 
 // keys of the configuration file, for the nearest valid name.
-var configKeys = []string{"user", "read-group", "agent-dirs", "fence-dirs", "init-dir", "tool-dir", "bind", "api-listen", "secret-helpers", "watchdog", "device", "time", "reset", "disk", "slot", "audit", "keep", "size", "log-level"}
+var configKeys = []string{"user", "read-group", "agent-dirs", "fence-dirs", "init-dir", "tool-dir", "bind", "api-listen", "secret-helpers", "vault", "consul", "dns", "profile", "watchdog", "device", "time", "reset", "disk", "slot", "audit", "keep", "size", "log-level"}
 
 // unreadable says what to do about a file that root can read, and the user of the node process cannot.
 func unreadable(name string, err error) error {
@@ -143,6 +150,16 @@ func (c *Config) validate(name string) error {
 	if err := c.Audit.validate(name); err != nil {
 		return err
 	}
+	for kind, source := range c.sources() {
+		if err := source.Validate(kind); err != nil {
+			return fmt.Errorf("%s: [%s]: %w", name, kind, err)
+		}
+	}
+	for i := range c.Profiles {
+		if err := c.Profiles[i].validate(); err != nil {
+			return fmt.Errorf("%s: profile %d: %w", name, i+1, err)
+		}
+	}
 	c.listen = nil
 	for _, text := range c.APIListen {
 		at, err := netip.ParseAddrPort(text)
@@ -170,6 +187,10 @@ func (c *Config) validate(name string) error {
 		return fmt.Errorf("%s: log-level: %q must be error, warn, info, debug or trace", name, c.LogLevel)
 	}
 	return nil
+}
+
+func (c *Config) sources() map[string]fetch.Source {
+	return map[string]fetch.Source{"vault": c.Vault, "consul": c.Consul, "dns": c.DNS}
 }
 
 // checkOwned refuses a file that somebody else than root or the daemon's user could have written.

@@ -434,6 +434,13 @@ func (p *process) backend() server.Backend {
 			}
 			return b.Decisions(ctx, most)
 		},
+		Secrets: func(ctx context.Context) ([]api.SecretCheck, error) {
+			b, err := with()
+			if err != nil {
+				return nil, err
+			}
+			return b.Secrets(ctx)
+		},
 		Audits: func(ctx context.Context, q audit.Query) ([]audit.Answer, error) {
 			b, err := with()
 			if err != nil {

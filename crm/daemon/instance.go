@@ -527,6 +527,7 @@ func (d *instance) backend() server.Backend {
 		Agents:       directory{d.client}.list,
 		Decisions:    func(_ context.Context, most int) ([]api.Decision, error) { return d.decisions.newest(most), nil },
 		Audits:       d.past.audits,
+		Secrets:      d.past.secrets,
 		Dump:         d.past.dump,
 		Drill:        d.past.drill,
 		AllDecisions: func(ctx context.Context, most int) ([]api.Decision, error) { return d.past.decisions(ctx, most), nil },

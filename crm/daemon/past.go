@@ -50,18 +50,19 @@ type pastQuestion struct {
 // pastNotice asks a member for its newest decisions (Most) or the input of one (ID), or answers. It goes over a stream, so the sender is
 // known.
 type pastNotice struct {
-	Kind   noticeKind  `cbor:"1,keyasint"`
-	Number uint64      `cbor:"2,keyasint"` // of the question, chosen by who asks
-	Most   int         `cbor:"3,keyasint,omitempty"`
-	ID     string      `cbor:"4,keyasint,omitempty"`
-	Answer bool        `cbor:"5,keyasint,omitempty"`
-	Audit  []byte      `cbor:"8,keyasint,omitempty"`  // an audit.Query as JSON, in place of Most and ID; answered with an audit.Answer
-	Data   []byte      `cbor:"6,keyasint,omitempty"`  // []api.Decision or api.DecisionInput as JSON by gzip; empty = there is none
-	Links  bool        `cbor:"7,keyasint,omitempty"`  // asks for the latencies of the member's links instead, []api.LinkState
-	Drill  *drillAsked `cbor:"10,keyasint,omitempty"` // asks the member to pull its links; answered with yes, not packed
-	Dump   *dumpAsked  `cbor:"9,keyasint,omitempty"`  // asks for the data of a resource; answered with a dumpAnswer, not packed
-	Copy   *copyOffer  `cbor:"11,keyasint,omitempty"`
-	Copies []byte      `cbor:"12,keyasint,omitempty"` // a copiesAsked as JSON
+	Kind    noticeKind  `cbor:"1,keyasint"`
+	Number  uint64      `cbor:"2,keyasint"` // of the question, chosen by who asks
+	Most    int         `cbor:"3,keyasint,omitempty"`
+	ID      string      `cbor:"4,keyasint,omitempty"`
+	Answer  bool        `cbor:"5,keyasint,omitempty"`
+	Audit   []byte      `cbor:"8,keyasint,omitempty"`  // an audit.Query as JSON, in place of Most and ID; answered with an audit.Answer
+	Data    []byte      `cbor:"6,keyasint,omitempty"`  // []api.Decision or api.DecisionInput as JSON by gzip; empty = there is none
+	Links   bool        `cbor:"7,keyasint,omitempty"`  // asks for the latencies of the member's links instead, []api.LinkState
+	Drill   *drillAsked `cbor:"10,keyasint,omitempty"` // asks the member to pull its links; answered with yes, not packed
+	Dump    *dumpAsked  `cbor:"9,keyasint,omitempty"`  // asks for the data of a resource; answered with a dumpAnswer, not packed
+	Copy    *copyOffer  `cbor:"11,keyasint,omitempty"`
+	Copies  []byte      `cbor:"12,keyasint,omitempty"` // a copiesAsked as JSON
+	Secrets bool        `cbor:"13,keyasint,omitempty"` // asks which references the member can resolve, []api.SecretCheck
 }
 
 func newPast(d *instance) *past {
@@ -255,7 +256,9 @@ func (p *past) answer(ctx context.Context, from membership.NodeID, m *pastNotice
 		p.pull(m.Drill)
 		return []byte("yes")
 	}
-	if m.Links {
+	if m.Secrets {
+		what = p.secretsHere(ctx)
+	} else if m.Links {
 		what = p.own()
 	} else if m.ID == "" {
 		what = p.d.decisions.newest(min(max(m.Most, 1), pastMost))

@@ -321,7 +321,7 @@ func (s *Shell) backupContent(ctx context.Context, open *sealed.Key) (*backup.Co
 			files = append(files, name)
 		}
 	}
-	for _, ref := range backup.References(&doc) {
+	for _, ref := range cib.SecretReferences(&doc.Config) {
 		if name := backup.SecretFile(ref); name != "" {
 			files = append(files, name)
 		}

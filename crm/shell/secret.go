@@ -19,6 +19,7 @@ func secretLevel() *level {
 	return &level{name: "secret", help: "Secrets that parameters refer to as ref:store:NAME. Each is sealed to the nodes that may read it; the cluster stores no clear text.", commands: []*row{
 		{name: "set", args: "NAME [--node NODE ...]", example: "printf %s \"$PASSWORD\" | crm secret set db-password", help: "store a secret, read from standard input, for all nodes or the named ones", run: (*Shell).cmdSecretSet},
 		{name: "list", json: true, help: "list the secrets: who set them when, and for which nodes", run: (*Shell).cmdSecretList},
+		{name: "check", json: true, help: "have each node try each reference of the configuration, of whatever kind; exit code 1 if one cannot be resolved somewhere", run: (*Shell).cmdSecretCheck},
 		{name: "adopt", args: "[--yes] [--plan ID]", example: "crm secret adopt", help: "seal all passwords and keys that stand in the configuration; what uses them is restarted, as the plan shows", run: (*Shell).cmdSecretAdopt},
 		{name: "rm", aliases: []string{"delete", "remove"}, args: "NAME", example: "crm secret rm db-password", help: "remove a secret", run: (*Shell).cmdSecretRemove},
 	}}

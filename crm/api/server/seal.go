@@ -2,10 +2,12 @@ package server
 
 import (
 	"context"
+	"net/http"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -65,4 +67,13 @@ func (s *Server) describe(ctx context.Context, agent string) (*agents.Metadata, 
 	}
 	s.described.of[agent] = meta // nil, where it cannot be asked: then the names of parameters tell
 	return meta, err
+}
+
+// secrets answers which nodes can resolve which references.
+func (s *Server) secrets(w http.ResponseWriter, r *http.Request, _ acl.Identity) error {
+	list, err := s.cfg.Backend.Secrets(r.Context())
+	if err != nil {
+		return err
+	}
+	return write(w, r, list)
 }

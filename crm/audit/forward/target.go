@@ -22,6 +22,7 @@ import (
 
 // Forms says how targets are written.
 const Forms = `journald                                     the journal of this machine
+auditd                                       the audit system of this machine's kernel
 syslog://HOST[:514]                          RFC 5424 over UDP
 syslog+tcp://HOST[:601]                      over TCP
 syslog+tls://HOST[:6514][?ca=FILE&cert=FILE&key=FILE]    over TLS
@@ -49,6 +50,7 @@ type Target struct {
 	format  func(*audit.Record) []byte
 	frame   func([]byte) [][]byte // makes of a message what is written, one write each
 	tls     *tls.Config
+	socket  func() (*os.File, error) // opens one that speaks netlink, in place of network and address
 }
 
 // String is the target as it was written.
@@ -62,6 +64,10 @@ func Parse(text string) (*Target, error) {
 	}
 	if text == "journald" {
 		t.network, t.address, t.format, t.frame = "unixgram", journalSocket, journal, whole
+		return t, nil
+	}
+	if text == "auditd" {
+		t.socket, t.format, t.frame = kernelAudit, auditd, whole
 		return t, nil
 	}
 	scheme, rest, ok := strings.Cut(text, ":")
@@ -162,6 +168,10 @@ func chunks(m []byte) [][]byte {
 
 // open connects. out gets what is standard output.
 func (t *Target) open(ctx context.Context, out io.Writer) (io.WriteCloser, error) {
+	if t.socket != nil {
+		socket, err := t.socket()
+		return &netlink{socket: socket}, err
+	}
 	if t.network == "file" {
 		if t.address == "-" {
 			return nopCloser{out}, nil

@@ -1,0 +1,48 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/agents/subprocess"
+)
+
+// A resource is stopped under the profile that it was started with, also when the profile and the agent are gone by then.
+func TestProfile_KeptUntilStopped(t *testing.T) {
+	if _, err := os.Stat("/usr/bin/setpriv"); err != nil {
+		t.Skip("needs setpriv of util-linux")
+	}
+	l := newLab(t)
+	l.write("agents/p/Address", "#!/bin/sh\necho $(id -u) $(ulimit -Hn) $(grep NoNewPrivs /proc/self/status)\n", 0o755)
+	p, uid := &agents.Profile{Name: "tight", NoNewPrivileges: true, Limits: map[string]uint64{"nofile": 77}}, os.Geteuid()
+	if uid == 0 && errors.Join(os.Chmod(l.dir, 0o755), os.Chmod(filepath.Dir(l.dir), 0o755)) == nil &&
+		exec.Command("/usr/bin/setpriv", "--reuid=4711", "--regid=4711", "--clear-groups", "cat", l.path("agents/p/Address")).Run() == nil {
+		p.User, uid = &agents.Account{UID: 4711, GID: 4711, Home: "/", StateDir: "/"}, 4711
+	}
+	l.r.cfg.Profile = func(agents.Ref, string) *agents.Profile { return p }
+	for _, op := range []agents.Operation{agents.OpStart, agents.OpStop} {
+		if res, want := l.ask(op, nil), fmt.Sprintf("%d 77 NoNewPrivs: 1", uid); strings.TrimSpace(res.Output) != want {
+			t.Errorf("%s: %s, %q; want %q", op, res.Describe(), res.Output, want)
+		}
+		l.restart()
+		_ = os.Remove(l.path("agents/p/Address"))
+	}
+}
+
+// The stop of an address that came from DNS takes away that address, not the one that the name has now.
+func TestStarted_AddressOfAName(t *testing.T) {
+	l := newLab(t)
+	launcher := must(subprocess.New(subprocess.Config{Cgroup: "none"}))
+	defer launcher.Close()
+	l.r.cfg.Secrets.cfg.Launcher, l.r.cfg.Secrets.cfg.Fetcher = launcher, &Fetcher{Path: "/bin/cat", Args: []string{l.path("zone")}}
+	l.write("zone", "10.0.0.1", 0o600)
+	l.want("start", l.ask(agents.OpStart, addr("ref:dns:db.test")), agents.RCOK, "10.0.0.1")
+	l.write("zone", "10.0.0.2", 0o600)
+	l.want("stop", l.ask(agents.OpStop, addr("ref:dns:db.test")), agents.RCOK)
+}

@@ -1,0 +1,29 @@
+package daemon
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/agents"
+)
+
+func TestProfileConfig(t *testing.T) {
+	t.Parallel()
+	web := ProfileConfig{Name: "web", Agents: []string{"ocf:heartbeat:ng*"}, Resources: []string{"web"}}
+	nginx := agents.Ref{Class: "ocf", Provider: "heartbeat", Type: "nginx"}
+	must(t, web.validate())
+	if !web.matches(nginx, "web:1") || web.matches(nginx, "other") || web.matches(agents.Ref{Class: "lsb", Type: "nginx"}, "web") {
+		t.Error("a profile is for the instances that have both its agent and its resource")
+	}
+	for want, c := range map[string]ProfileConfig{
+		"what it is for":        {Name: "p"},
+		"must begin with":       {Name: "p", Agents: []string{"nginx"}},
+		"syntax error":          {Name: "p", Resources: []string{"["}},
+		`did you mean "nofile"`: {Name: "p", Agents: []string{"*"}, Limits: map[string]int64{"nofiles": 1}},
+	} {
+		if err := c.validate(); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("validate(%+v) = %v, want %q", c, err, want)
+		}
+	}
+}
