@@ -27,6 +27,8 @@ type labCase struct {
 	nodes int
 	// disks gives each machine a file system of its own for its state.
 	disks bool
+	// another says that it ends with another cluster than it began with, so that clients and invariants of one log say nothing: it checks itself.
+	another bool
 	// needs is a program that must be installed; "" = none.
 	needs string
 }
@@ -85,6 +87,7 @@ var labCases = slices.Concat([]labCase{
 	{name: "pause", help: "each daemon in turn stands still for as long as must be ridden out", run: pause, timed: true, least: 2},
 	{name: "long-pause", help: "a daemon stands still until it is fenced", run: longPause, least: 2},
 	{name: "clean-stop", help: "a machine leaves in order and comes back; nothing is fenced", run: cleanStop, timed: true, least: 2},
+	{name: "rebuild", help: "all machines burn down; the cluster is made again from its backup", run: rebuild, another: true, least: 2},
 }, fenceCases, netCases, diskCases, agentCases, memberCases)
 
 // waitHeld waits until all resources are held by somebody, other than by the machines named.

@@ -214,7 +214,7 @@ func runCase(ctx context.Context, cfg RunConfig, cs labCase) (t *trial, dir stri
 		err = t.run(cs)
 	}
 	c.Close()
-	if err == nil {
+	if err == nil && !cs.another {
 		err = t.check()
 	}
 	if worst := late(); worst > prof.late && cs.timed {
@@ -243,6 +243,9 @@ func (t *trial) run(cs labCase) error {
 	}
 	if err := t.noFencing(); err != nil {
 		return err
+	}
+	if cs.another {
+		return cs.run(t)
 	}
 	watch := t.watch()
 	load := startClients(t.ctx, t.cluster)
@@ -325,7 +328,7 @@ func (t *trial) sound() error {
 				return fmt.Errorf("the daemon of %s ended by a %.200s", m.name, data[at+1:])
 			}
 		}
-		if _, err := t.crm(m, "audit", "verify"); err != nil {
+		if _, err := t.crm(m, "audit", "verify", "--all"); err != nil {
 			return fmt.Errorf("I16: %w", err)
 		}
 	}
