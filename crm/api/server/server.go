@@ -283,6 +283,10 @@ func (s *Server) door(e api.Endpoint, h handler) http.Handler {
 			s.fail(w, http.StatusForbidden, refusal(errRevoked))
 			return
 		}
+		if e.Path == api.PathPropose && s.onlooker(r.Context(), id) {
+			s.reply(w, s.refuseChange(w, r, id))
+			return
+		}
 		sees, err := s.enter(r.Context(), id, e)
 		if err != nil {
 			s.reply(w, err)
