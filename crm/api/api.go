@@ -212,6 +212,8 @@ type DrillRequest struct {
 	Nodes []string      `json:"nodes"`
 	Links []string      `json:"links,omitempty"` // none = all
 	Time  time.Duration `json:"time,omitempty"`  // after which they come back by themselves; 0 = now
+	// Disk has one node find its disk full instead. That cannot be ended early.
+	Disk bool `json:"disk,omitempty"`
 }
 
 // DrillReply says when that begins.

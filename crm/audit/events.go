@@ -61,7 +61,7 @@ var Events = []Event{
 	{42, "agent-metadata", Info, Process, "an agent was asked what it can do"},
 	{43, "hand-run", Notice, Process, "somebody ran an operation of a resource by hand"},
 	{44, "agent-backup", Notice, Process, "the data of a resource were taken for a backup: who asked, program, size"},
-	{45, "drill", Warning, Host, "somebody had this node lose links for a drill: who, which, for how long"},
+	{45, "drill", Warning, Host, "somebody had this node lose links or its disk for a drill: who, which, for how long"},
 	{50, "fence-start", Warning, Host, "a fence agent begins to fence a node; on the disk before it does"},
 	{51, "fence-run", Notice, Host, "a fence agent was run: target, operation, result"},
 	{60, "key-received", Notice, Access, "this node got the key of the cluster's authority"},

@@ -34,6 +34,7 @@ type drillAsked struct {
 	Links []string      `cbor:"1,keyasint,omitempty"` // none = all
 	Time  time.Duration `cbor:"2,keyasint"`
 	Actor string        `cbor:"3,keyasint"`
+	Disk  bool          `cbor:"4,keyasint,omitempty"` // it is full, and the links stay
 }
 
 // drill has nodes pull their links for a time, all at the same moment, or with no time put them back.
@@ -57,7 +58,10 @@ func (p *past) drill(ctx context.Context, r api.DrillRequest, actor string) (api
 	if r.Time > drillLongest {
 		return api.DrillReply{}, &server.StateError{Message: fmt.Sprintf("a drill of %v is too long: at most %v", r.Time, drillLongest)}
 	}
-	ask := drillAsked{Links: r.Links, Time: r.Time, Actor: short(actor)}
+	if r.Disk && (len(ids) != 1 || len(r.Links) > 0) {
+		return api.DrillReply{}, &server.StateError{Message: "a full disk is a drill for one node, and for no links"}
+	}
+	ask := drillAsked{Links: r.Links, Time: r.Time, Actor: short(actor), Disk: r.Disk}
 	var group sync.WaitGroup
 	var mu sync.Mutex
 	var refused []string
@@ -79,20 +83,24 @@ func (p *past) drill(ctx context.Context, r api.DrillRequest, actor string) (api
 	if len(refused) > 0 {
 		p.endDrill(ctx, ids)
 		slices.Sort(refused)
-		return api.DrillReply{}, &server.StateError{Message: fmt.Sprintf("%s did not agree to lose its links: nothing was done", strings.Join(refused, ", ")), Hint: "quorated must be as new there as here"}
+		return api.DrillReply{}, &server.StateError{Message: fmt.Sprintf("%s did not agree to the drill: nothing was done", strings.Join(refused, ", ")), Hint: "quorated must be as new there as here"}
 	}
 	if _, own := ids[p.d.name]; own {
-		p.pull(&ask)
+		err = p.begin(&ask)
 	}
-	return api.DrillReply{Begins: time.Now().Add(drillSoon)}, nil
+	return api.DrillReply{Begins: time.Now().Add(drillSoon)}, err
 }
 
-// pull takes this node's links away soon.
-func (p *past) pull(ask *drillAsked) {
+// begin takes this node's links or disk away soon.
+func (p *past) begin(ask *drillAsked) error {
+	if ask.Disk {
+		return p.d.fillDisk(ask)
+	}
 	links, all := p.d.net.addresses(ask.Links)
 	p.d.note("drill", map[string]any{"actor": ask.Actor, "links": strings.Join(ask.Links, " "), "time_ms": ask.Time.Milliseconds()})
 	p.d.log.Warn("links are pulled for a drill", "by", ask.Actor, "links", strings.Join(ask.Links, " "), "for", ask.Time)
 	p.d.net.cable.pull(links, all, drillSoon, min(ask.Time, drillLongest))
+	return nil
 }
 
 // endDrill has nodes put their links back.

@@ -50,6 +50,18 @@ func TestDrill(t *testing.T) {
 	}
 }
 
+// With its disk full for a drill each node process ends, until quorated is started anew.
+func TestDrill_Disk(t *testing.T) {
+	c := newHandCluster(t)
+	_, err := c.a.client().Drill(c.ctx, api.DrillRequest{Nodes: []string{"beta"}, Time: 10 * time.Minute, Disk: true})
+	must(t, err)
+	c.a.wait(c.da, func(*api.Local) bool {
+		return strings.Count(c.db.out.String(), "quorated: raft log: no space left") >= 3
+	})
+	c.b.stop(c.db)
+	c.b.wait(c.b.runs(), func(l *api.Local) bool { return l.Quorate })
+}
+
 // What is on its way while a link is pulled comes later, and the time ends without anybody.
 func TestCable(t *testing.T) {
 	t.Parallel()

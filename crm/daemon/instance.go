@@ -225,6 +225,9 @@ func storedState(log *raftlog.Log) (*command.State, error) {
 func (d *instance) Run(ctx context.Context) error {
 	defer d.keys.Close()
 	defer d.loop.log.Close()
+	if d.paths.diskDrilled() {
+		return errDiskDrill
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var group sync.WaitGroup

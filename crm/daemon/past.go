@@ -253,7 +253,10 @@ func (p *past) answer(ctx context.Context, from membership.NodeID, m *pastNotice
 		return p.dumped(ctx, m.Dump)
 	}
 	if m.Drill != nil {
-		p.pull(m.Drill)
+		if err := p.begin(m.Drill); err != nil {
+			p.d.log.Warn("drill", "error", err)
+			return nil
+		}
 		return []byte("yes")
 	}
 	if m.Secrets {

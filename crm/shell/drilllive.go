@@ -165,7 +165,7 @@ func (s *Shell) drillLive(c *call, o *liveOptions, in policy.Input, snap *editor
 func (d *liveDrill) choose(c *call, o *liveOptions, st *command.State, local *api.Local, nodes []string, list []drill.Scenario) error {
 	sc := &list[0]
 	switch d.what {
-	case "node", "site":
+	case "node", "site", "disk":
 		d.cut, d.lost, d.limit = sc.Lost, sc.Lost, liveNode
 		if sc.NoQuorum {
 			return hint(fmt.Errorf("without %s the rest has no quorum, and all services would stop", strings.Join(sc.Lost, ", ")), "crm drill quorum --live is for that")
@@ -190,7 +190,7 @@ func (d *liveDrill) choose(c *call, o *liveOptions, st *command.State, local *ap
 		d.cut, d.limit = nodes, liveQuorum
 		sc.Name = "Quorum is lost: no node hears another"
 	default:
-		return c.usage("--live causes the loss of a node, a site, a link or the quorum, one at a time")
+		return c.usage("--live causes the loss of a node, a site, a link, a disk or the quorum, one at a time")
 	}
 	d.limit = cmp.Or(o.time, d.limit)
 	return nil
@@ -231,7 +231,11 @@ func (d *liveDrill) consent(o *liveOptions) error {
 	if len(d.links) > 0 {
 		from = "the link " + strings.Join(d.links, ", ")
 	}
-	text, err := ask(fmt.Sprintf("This cuts %s off from %s now, for at most %v. Type the name of the cluster to go on", strings.Join(d.cut, ", "), from, d.limit), "")
+	does := fmt.Sprintf("cuts %s off from %s", strings.Join(d.cut, ", "), from)
+	if d.what == "disk" {
+		does = fmt.Sprintf("has %s find its disk full, and be fenced,", d.cut[0])
+	}
+	text, err := ask(fmt.Sprintf("This %s now, for at most %v. Type the name of the cluster to go on", does, d.limit), "")
 	if err != nil || text != name {
 		return fmt.Errorf("nothing was done: the name of the cluster is %s", name)
 	}
@@ -242,23 +246,29 @@ func (d *liveDrill) consent(o *liveOptions) error {
 func (d *liveDrill) run(ctx context.Context) error {
 	ctx, stop := editor.UntilInterrupted(ctx)
 	defer stop()
-	reply, err := d.cl.Drill(ctx, api.DrillRequest{Nodes: d.cut, Links: d.links, Time: d.limit})
+	reply, err := d.cl.Drill(ctx, api.DrillRequest{Nodes: d.cut, Links: d.links, Time: d.limit, Disk: d.what == "disk"})
 	if err != nil {
 		return explain(err)
 	}
 	d.report.Begins = reply.Begins
-	d.say("%s: links are pulled; Ctrl-C puts them back", strings.Join(d.cut, ", "))
+	if d.what == "disk" {
+		d.say("%s cannot write its log until it is restarted, or until %s", d.cut[0], clock(reply.Begins.Add(d.limit)))
+	} else {
+		d.say("%s: links are pulled; Ctrl-C puts them back", strings.Join(d.cut, ", "))
+	}
 	over, cancel := context.WithDeadline(ctx, reply.Begins.Add(d.limit))
 	defer cancel()
 	d.watch(over)
 	d.report.Interrupted = ctx.Err() != nil
 	after, done := editor.TakingBack(ctx)
 	defer done()
-	if _, err := d.cl.Drill(after, api.DrillRequest{Nodes: d.cut}); err != nil {
-		d.problem("the links come back by themselves at %s: %v", clock(reply.Begins.Add(d.limit)), explain(err))
+	if d.what != "disk" {
+		if _, err := d.cl.Drill(after, api.DrillRequest{Nodes: d.cut}); err != nil {
+			d.problem("the links come back by themselves at %s: %v", clock(reply.Begins.Add(d.limit)), explain(err))
+		}
+		d.say("links are back")
 	}
 	d.report.Ended = time.Now()
-	d.say("links are back")
 	if err := (&editor.Live{Client: d.cl}).WaitIdle(ctx, liveRest); err != nil && !d.report.Interrupted {
 		d.problem("the cluster has not come to rest: %v", err)
 	}
@@ -470,7 +480,10 @@ func (d *liveDrill) print(expected *drill.Result) {
 	for _, f := range r.Fenced {
 		s.printf("; %s fenced after %s by %s (%s)", f.Node, seconds(f.Milliseconds), f.By, cmp.Or(f.Device, "no device"))
 	}
-	s.printf("; links back after %s; at rest after %s.\n\n", seconds(r.Ended.Sub(r.Begins).Milliseconds()), seconds(r.Rested))
+	if d.what != "disk" {
+		s.printf("; links back after %s", seconds(r.Ended.Sub(r.Begins).Milliseconds()))
+	}
+	s.printf("; at rest after %s.\n\n", seconds(r.Rested))
 	rows := [][]string{{"SERVICE", "BEFORE", "AFTER", "AWAY", "EXPECTED"}}
 	for i, v := range r.Services {
 		text := func(ms int64, most string) string {

@@ -94,7 +94,7 @@ func TestDrill_Live(t *testing.T) {
 	c.audits = func(audit.Query) ([]audit.Answer, error) { return nil, nil }
 	c.refused("for --live", "drill", "node", "n2", "--yes")
 	c.refused("one at a time", "drill", "--live")
-	c.refused("one at a time", "drill", "disk", "n2", "--live")
+	c.refused("one at a time", "drill", "all", "--live")
 	c.refused("is this node", "drill", "node", "n1", "--live")
 	c.refused("has no quorum", "drill", "node", "n2", "n3", "--live")
 	c.refused("fencing is off", "drill", "node", "n2", "--live")
