@@ -62,6 +62,8 @@ type Config struct {
 	// IgnoreStreams says that StreamUp and StreamDown are not called; otherwise a peer to which no stream
 	// is open for twice the dead time counts as cut.
 	IgnoreStreams bool
+	// Ranks say which of equally healthy links streams take: the one with the highest.
+	Ranks [MaxLinks]int
 	// Star says that members without a vote exchange heartbeats with voters only, and know nothing of one another from
 	// membership. All members must know of it: it depends on the cluster's feature level.
 	Star bool

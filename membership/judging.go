@@ -90,7 +90,7 @@ func (c *Core) reroute(p *peer) {
 	for l := LinkID(0); l < MaxLinks; l++ {
 		if p.use.Has(l) && back.Has(l) {
 			lk := &p.links[l].link
-			cands[n] = link.Candidate{ID: l, State: lk.State(), Quality: lk.Quality(), Avoided: lk.Avoided(c.now)}
+			cands[n] = link.Candidate{ID: l, State: lk.State(), Quality: lk.Quality(), Avoided: lk.Avoided(c.now), Rank: c.cfg.Ranks[l]}
 			n++
 		}
 	}

@@ -328,6 +328,7 @@ func lines(o *Object) []line {
 	case o.Cluster != nil:
 		for _, l := range o.Cluster.Links {
 			f.always("link "+l.Name, fmt.Sprintf("priority %d, disabled %v", l.Priority, l.Disabled))
+			f.add("purpose of link "+l.Name, l.Purpose)
 		}
 		t := o.Cluster.Timing
 		f.add("timing profile", t.Profile)

@@ -133,31 +133,25 @@ func ownAddresses(at netip.Addr) []netip.Addr {
 	return out
 }
 
-// serveOthers serves clients on other machines on the addresses that the settings of this node name, until ctx ends.
-func (d *instance) serveOthers(ctx context.Context, srv *server.Server) {
-	var group sync.WaitGroup
-	defer group.Wait()
-	for _, at := range d.config.listen {
-		group.Go(func() {
-			said := ""
-			for ctx.Err() == nil {
-				l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", at.String())
-				if err == nil {
-					said = ""
-					d.log.Info("other machines are served", "address", l.Addr().String())
-					shown := &shownToClients{d: d, addresses: ownAddresses(at.Addr())}
-					err = srv.RunRemote(ctx, l, server.Remote{Cluster: d.id.Cluster, CAs: d.trustedCAs, Certificate: shown.get})
-				}
-				if err != nil && ctx.Err() == nil && err.Error() != said {
-					said = err.Error()
-					d.log.Error("other machines are not served; it is tried again", "address", at.String(), "error", err)
-				}
-				select {
-				case <-ctx.Done():
-				case <-time.After(listenAgain):
-				}
-			}
-		})
+// serveAt serves clients on other machines on one address, until ctx ends.
+func (d *instance) serveAt(ctx context.Context, srv *server.Server, at netip.AddrPort) {
+	said := ""
+	for ctx.Err() == nil {
+		l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", at.String())
+		if err == nil {
+			said = ""
+			d.log.Info("other machines are served", "address", l.Addr().String())
+			shown := &shownToClients{d: d, addresses: ownAddresses(at.Addr())}
+			err = srv.RunRemote(ctx, l, server.Remote{Cluster: d.id.Cluster, CAs: d.trustedCAs, Certificate: shown.get})
+		}
+		if err != nil && ctx.Err() == nil && err.Error() != said {
+			said = err.Error()
+			d.log.Error("other machines are not served; it is tried again", "address", at.String(), "error", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(listenAgain):
+		}
 	}
 }
 

@@ -374,6 +374,9 @@ func (j joins) Join(ctx context.Context, source netip.AddrPort, req *stream.Join
 	if err := checkJoinClock(string(req.Node), time.UnixMilli(info.Wall), now); err != nil {
 		return nil, err
 	}
+	if len(info.Links) > 0 && len(s.Document.Config.Cluster.Joining(&cib.Node{Links: info.Links})) == 0 {
+		return nil, fmt.Errorf("%s names only links that are disabled or for the API: join again with one on which nodes talk to each other", req.Node)
+	}
 	if err := checkLinks(string(req.Node), info.Links, s.Links); err != nil {
 		return nil, err
 	}
@@ -436,7 +439,7 @@ func knownMembers(s *command.State) []known {
 
 func linksOf(s *command.State, name string) []cib.NodeLink {
 	if c := s.Document.Config.Node(name); c != nil {
-		return c.Links
+		return s.Document.Config.Cluster.Joining(c)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func Of(doc *cib.Document, cluster string) (*Rules, error) {
 			continue // it has not joined, or is a remote node
 		}
 		node := Node{Name: n.Name}
-		for _, l := range n.Links {
+		for _, l := range doc.Config.Cluster.Joining(n) {
 			a, err := netip.ParseAddr(l.Address)
 			if err != nil {
 				return nil, fmt.Errorf("the address %q of node %s on link %s is a name: rules need numbers", l.Address, n.Name, l.Link)

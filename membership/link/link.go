@@ -328,10 +328,12 @@ type Candidate struct {
 	Quality Quality
 	// Avoided says that the link flapped recently.
 	Avoided bool
+	// Rank is what the configuration thinks of it; higher is better.
+	Rank int
 }
 
 // Best chooses the link to use. Live links come before others, links that did not flap before those that
-// did, good ones before degraded ones; then the current one stays, unless another one loses 5 % less or
+// did, good ones before degraded ones, a higher rank before a lower; then the current one stays, unless another one loses 5 % less or
 // answers in less than half the time and more than a millisecond sooner; then the lowest number. It
 // reports false when no link is alive. The result does not depend on the order of the candidates.
 func Best(cands []Candidate, current identity.LinkID, hasCurrent bool) (identity.LinkID, bool) {
@@ -348,9 +350,11 @@ func Best(cands []Candidate, current identity.LinkID, hasCurrent bool) (identity
 		}
 		return 4
 	}
-	top := 0
+	top, rank := 0, 0
 	for _, c := range cands {
-		top = max(top, class(c))
+		if k := class(c); k > top || k == top && c.Rank > rank {
+			top, rank = k, c.Rank
+		}
 	}
 	if top == 0 {
 		return 0, false
@@ -358,7 +362,7 @@ func Best(cands []Candidate, current identity.LinkID, hasCurrent bool) (identity
 	var cur, best *Candidate
 	for i := range cands {
 		c := &cands[i]
-		if class(*c) != top {
+		if class(*c) != top || c.Rank != rank {
 			continue
 		}
 		if hasCurrent && c.ID == current {

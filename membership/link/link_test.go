@@ -172,6 +172,8 @@ func TestBest(t *testing.T) {
 		{"nothing", nil, -1, -1},
 		{"all dead", []Candidate{{ID: 0, State: Dead}, {ID: 1}}, 0, -1},
 		{"lowest number", []Candidate{{ID: 1, State: Up}, {ID: 0, State: Up}}, -1, 0},
+		{"rank before the current one", []Candidate{{ID: 0, State: Up, Rank: -5}, {ID: 1, State: Up, Rank: -1}}, 0, 1},
+		{"health before rank", []Candidate{{ID: 0, State: Up, Rank: -5}, {ID: 1, State: Degraded}}, 1, 0},
 		{"current stays", []Candidate{{ID: 0, State: Up}, {ID: 1, State: Up}}, 1, 1},
 		{"current died", []Candidate{{ID: 0, State: Up}, {ID: 1, State: Dead}}, 1, 0},
 		{"current degraded", []Candidate{{ID: 0, State: Degraded}, {ID: 1, State: Up}}, 0, 1},

@@ -382,6 +382,7 @@ func (c *codec) cluster(s *cib.AttributeSet) {
 func (c *codec) link(l *cib.LinkSettings) {
 	c.number("priority", &l.Priority, -1000, 1000)
 	c.flag("disabled", &l.Disabled)
+	c.text("purpose", &l.Purpose)
 }
 
 // profile is the named profile of the timings: "profile" of [timing], or in short "timing" of [cluster].

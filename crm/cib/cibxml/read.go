@@ -241,7 +241,7 @@ func (d *decoder) setting(target, text []byte) {
 	c := &d.doc.Config.Cluster
 	switch string(target) {
 	case "quorate-link":
-		c.Links = append(c.Links, cib.LinkSettings{Name: get("name"), Priority: d.smallInt(target, get("priority")), Disabled: cib.IsTrue(get("disabled"))})
+		c.Links = append(c.Links, cib.LinkSettings{Name: get("name"), Priority: d.smallInt(target, get("priority")), Disabled: cib.IsTrue(get("disabled")), Purpose: get("purpose")})
 	case "quorate-timing":
 		c.Timing = cib.TimingSettings{Profile: get("profile"), Heartbeat: get("heartbeat"), DeadAfter: get("dead-after"), QuorumTimeout: get("quorum-timeout")}
 	case "quorate-ports":

@@ -371,7 +371,7 @@ func (w *writer) configuration(c *cib.Configuration) {
 func (w *writer) cluster(c *cib.ClusterSettings) {
 	for i := range c.Links {
 		l := &c.Links[i]
-		w.setting("quorate-link", "name", l.Name, "priority", nonZero(l.Priority), "disabled", yes(l.Disabled))
+		w.setting("quorate-link", "name", l.Name, "priority", nonZero(l.Priority), "disabled", yes(l.Disabled), "purpose", l.Purpose)
 	}
 	if t := c.Timing; t != (cib.TimingSettings{}) {
 		w.setting("quorate-timing", "profile", t.Profile, "heartbeat", t.Heartbeat, "dead-after", t.DeadAfter, "quorum-timeout", t.QuorumTimeout)

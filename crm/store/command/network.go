@@ -115,7 +115,7 @@ func (s *State) places(name string) (list []place) {
 	if at < 0 {
 		return nil
 	}
-	for _, l := range s.Document.Config.Nodes[at].Links {
+	for _, l := range s.Document.Config.Cluster.Joining(&s.Document.Config.Nodes[at]) {
 		number := slices.Index(s.Links, l.Link)
 		if a, err := netip.ParseAddr(l.Address); err == nil && number >= 0 {
 			list = append(list, place{number, a.Unmap()})

@@ -38,6 +38,7 @@ func TestCheckNetwork(t *testing.T) {
 			node(2, cib.NodeLink{Link: "net", Address: "10.0.0.2"}), node(3, cib.NodeLink{Link: "net", Address: "10.0.0.3"})}, want: "3 of 3 voters"},
 		{what: "a name in the place of an address", changes: []cib.Change{node(1, cib.NodeLink{Link: "lan", Address: "n1.example"}), node(2, cib.NodeLink{Link: "lan", Address: "n2.example"})}, want: "2 of 3 voters"},
 		{what: "one node moves while another is away", changes: []cib.Change{moved(1)}, away: "n3", want: "n3 is away, and knows n1 by the old address alone"},
+		{what: "the only link is given to clients", changes: []cib.Change{{Kind: cib.KindCluster, Object: &cib.Object{Cluster: &cib.ClusterSettings{Links: []cib.LinkSettings{{Name: "lan", Purpose: cib.LinkAPI}}}}}}, want: "3 of 3 voters"},
 		{what: "other ports", changes: []cib.Change{ports}},
 		{what: "other ports while a node is away", changes: []cib.Change{ports}, away: "n3", want: "n3 is away, and would look for the others at the old ports"},
 		{what: "something else while a node is away", changes: []cib.Change{node(2, lan(2)...)}, away: "n3"},
