@@ -90,7 +90,11 @@ func wazuh(*Places) string {
 	for _, e := range audit.Events {
 		fmt.Fprintf(&b, "  <rule id=\"%d\" level=\"%d\">\n    <if_sid>%d</if_sid>\n    <field name=\"event\">^%s$</field>\n    <description>Quorate: %s</description>\n",
 			firstRule+e.ID, level[e.Severity], firstRule, e.Name, escape(e.Help))
-		if g := groups[e.Category]; g != "" {
+		g := groups[e.Category]
+		if e.Name == "login" {
+			g = "authentication_success,"
+		}
+		if g != "" {
 			fmt.Fprintf(&b, "    <group>%s</group>\n", g)
 		}
 		b.WriteString("  </rule>\n")

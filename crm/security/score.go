@@ -7,17 +7,20 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )
 
 // Facts are what is known of a cluster, and of the node that is asked.
 type Facts struct {
-	State *command.State
-	Local *api.Local
-	Now   time.Time
+	State    *command.State
+	Local    *api.Local
+	Now      time.Time
+	Metadata verify.Metadata // says which parameters are private; nil = their names alone do
 
 	Backup    time.Time // when the newest backup was made that could be restored; zero = none
 	Forwarded time.Time // when the audit log was last sent elsewhere; zero = never
@@ -65,16 +68,31 @@ func Score(f *Facts) []Finding {
 	return out
 }
 
-func openSecrets(f *Facts) (wrong []string) {
-	cib.EachResource(&f.State.Document.Config, func(r, _ *cib.Resource) {
-		for i := range r.Params {
-			for _, p := range r.Params[i].Pairs {
-				if cib.Hides(p.Name, p.Value) {
-					wrong = append(wrong, fmt.Sprintf("%s of %s stands in the configuration as it is", p.Name, r.ID))
+func plainSecrets(f *Facts) (wrong []string) {
+	look := func(id string, sets []cib.AttributeSet, meta *agents.Metadata) {
+		for _, set := range sets {
+			for _, p := range set.Pairs {
+				if p.Value != "" && !cib.IsReference(p.Value) && verify.Private(meta, p.Name) {
+					wrong = append(wrong, fmt.Sprintf("%s of %s stands in the configuration as it is", p.Name, id))
 				}
 			}
 		}
+	}
+	cib.EachResource(&f.State.Document.Config, func(r, _ *cib.Resource) {
+		var meta *agents.Metadata
+		if f.Metadata != nil && r.Type != "" && len(r.Params) > 0 {
+			meta, _ = f.Metadata(cibcrm.AgentName(r)) // without them the names tell
+		}
+		look(r.ID, r.Params, meta)
 	})
+	for _, a := range f.State.Document.Config.Alerts {
+		look(a.ID, a.Params, nil)
+	}
+	return wrong
+}
+
+func openSecrets(f *Facts) []string {
+	wrong := plainSecrets(f)
 	for _, w := range f.Local.Warnings {
 		if strings.Contains(w, "certificate") {
 			wrong = append(wrong, w)
@@ -99,7 +117,9 @@ func versions(f *Facts) (wrong []string) {
 	return wrong
 }
 
-func settings(f *Facts) (wrong []string) {
+func settings(f *Facts) []string { return append(unfenced(f), withoutQuorum(f)...) }
+
+func unfenced(f *Facts) (wrong []string) {
 	doc := f.State.Document
 	if !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
 		wrong = append(wrong, "fencing is off")
@@ -108,10 +128,11 @@ func settings(f *Facts) (wrong []string) {
 			wrong = append(wrong, "there is no fence device that is not stopped")
 		}
 	}
-	if cib.EffectiveProperty(doc, "no-quorum-policy") == "ignore" {
-		wrong = append(wrong, "a part without quorum goes on (no-quorum-policy=ignore)")
-	}
 	return wrong
+}
+
+func withoutQuorum(f *Facts) []string {
+	return when(cib.EffectiveProperty(f.State.Document, "no-quorum-policy") == "ignore", "a part without quorum goes on (no-quorum-policy=ignore)")
 }
 
 func audited(f *Facts) (wrong []string) {
@@ -147,7 +168,7 @@ func changed(f *Facts) (wrong []string) {
 func links(f *Facts) (wrong []string) {
 	for i := range f.State.Document.Config.Nodes {
 		n := &f.State.Document.Config.Nodes[i]
-		if m := f.State.Member(n.Name); m != nil && !m.Removed && len(n.Links) < 2 && len(f.State.Members) > 1 {
+		if c := &f.State.Document.Config; len(c.Cluster.Joining(n)) == 1 && len(c.Nodes) > 1 {
 			wrong = append(wrong, n.Name+" has one link to the others")
 		}
 	}
@@ -168,10 +189,11 @@ func told(f *Facts) (wrong []string) {
 	if f.Forwarded.IsZero() {
 		wrong = append(wrong, "the audit log of "+f.Local.Node+" goes nowhere else")
 	}
-	if len(f.State.Document.Config.Alerts) == 0 {
-		wrong = append(wrong, "no alert tells anybody of failures")
-	}
-	return wrong
+	return append(wrong, unalerted(f)...)
+}
+
+func unalerted(f *Facts) []string {
+	return when(len(f.State.Document.Config.Alerts) == 0, "no alert tells anybody of failures")
 }
 
 func prepared(f *Facts) []string {

@@ -159,7 +159,7 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 		if !q.json {
 			s.printf("%d records are as they were written, up to record %d.\n", rep.Records, rep.Last.Seq)
 		}
-		return fmt.Errorf("the audit log in %s was changed or is damaged: %w\nHint: keep the folder as it is, and compare it with exported copies and with the other nodes", q.dir, bad)
+		return hint(fmt.Errorf("the audit log in %s was changed or is damaged: %w", q.dir, bad), "keep the folders as they are, and compare them with what was sent elsewhere")
 	}
 	if err != nil {
 		return auditError(q.dir, err)

@@ -577,10 +577,10 @@ func (s *Shell) openBackup(c *call, o *backupOptions) (*backup.Content, string, 
 	}
 	b, err := backup.Read(bytes.NewReader(data), o.identities...)
 	if err != nil {
-		return nil, "", fmt.Errorf("%s: %w", rest[0], err)
+		return nil, "", coded("bad-backup", fmt.Errorf("%s: %w", rest[0], err), "")
 	}
 	if o.signer != "" && o.signer != b.Signer {
-		return nil, "", fmt.Errorf("%s is signed by %s, not by %s: somebody else may have made it", rest[0], b.Signer, o.signer)
+		return nil, "", coded("bad-backup", fmt.Errorf("%s is signed by %s, not by %s: somebody else may have made it", rest[0], b.Signer, o.signer), "")
 	}
 	return b, rest[0], nil
 }

@@ -17,7 +17,7 @@ func (s *Shell) cmdDefaultTimeouts(c *call) error {
 		for _, id := range c.args {
 			r, _, ok := cibcrm.Find(&w.doc.Config, id)
 			if !ok || r.Kind != cib.Primitive && r.Kind != cib.Template {
-				return fmt.Errorf("there is no primitive %s", id)
+				return notFound("there is no primitive %s", id)
 			}
 			meta, err := s.metadata(c.ctx, agentRef(r))
 			if err != nil {
@@ -79,7 +79,7 @@ func (s *Shell) cmdValidateAll(c *call) error {
 	}
 	r, _, ok := cibcrm.Find(&w.doc.Config, c.args[0])
 	if !ok || r.Kind != cib.Primitive {
-		return fmt.Errorf("there is no primitive %s", c.args[0])
+		return notFound("there is no primitive %s", c.args[0])
 	}
 	if err := s.report(verify.Resource(w.doc, r, s.metadataOf(c.ctx))); err != nil {
 		return err

@@ -20,6 +20,7 @@ type errorCode struct {
 const (
 	codeElsewhere = "elsewhere"
 	codeNotFenced = "not-fenced"
+	codeWeak      = "weak-settings"
 	codeNoCommand = "no-command"
 )
 
@@ -90,7 +91,7 @@ var errorCodes = []errorCode{
 
 	{"secret-open", "The password stands in the configuration, and not in the secret store.", "`crm secret adopt` seals all of them.", []string{"crm resource secret %s stash %s"}},
 	{"secret-sealed", "A stored secret can be opened by the nodes alone, and by nobody who asks.", "Set it anew, if it is lost.", []string{"crm resource param %s set %s VALUE puts a value into the document"}},
-	{"no-secret", "A parameter or a command names a secret that is not stored.", "`crm secret list` lists them.", []string{"crm secret set %s", `"crm secret list" lists those there are`}},
+	{"no-secret", "A parameter or a command names a secret that cannot be had.", "`crm secret list` lists the stored ones, `crm secret check` tries all on each node.", []string{"crm secret set %s", `"crm secret list" lists those there are`}},
 
 	{"shadow-in-use", "The commands work on a shadow, a copy of the configuration, and this one needs the cluster.", "", []string{`"cib use" goes back to the cluster`}},
 	{"no-shadow", "The command works on a shadow, and there is none of that name, or none is in use.", "",
@@ -105,6 +106,18 @@ var errorCodes = []errorCode{
 	{codeNoCommand, "The word is no command of this level.", "`crm help` lists the levels; `crm help topics` has more.", []string{"there is %s"}},
 	{codeElsewhere, "The command is one of another shell, or of an older one. What it is for is done in another way here.", "", nil},
 
+	{codeWeak, "The cluster works, and has settings that put data or services at risk.", "Each finding above has the command that mends it.", nil},
+	{"bad-backup", "The backup cannot be used: the key is another one, the file is damaged, or somebody else has signed it.", "`crm backup list` lists older ones; `crm backup verify` tries one.", nil},
+
+	// What causeOf finds by the type of an error.
+	{"bad-usage", "The command lacks a word, or has one that it does not take. Nothing was done.", "`crm help LEVEL COMMAND` shows its form and an example.", nil},
+	{"bad-text", "A statement or a file cannot be understood at the place that is named.", "`crm configure help STATEMENT` shows the form of each.", nil},
+	{"bad-file", "A file or folder cannot be read or written.", "Look at its name, owner and mode, and at the free disk.", nil},
+	{"in-use", "Other objects refer to this one.", "`crm configure show related:ID` lists them; change or delete them first.", nil},
+	{"timed-out", "`crm` has stopped waiting. The cluster goes on with what it was doing.", "`crm status` shows how far it is, and `crm wait --timeout TIME` waits longer.", nil},
+	{"interrupted", "The command was broken off. A change that it had sent may still take effect.", "`crm revisions` lists the changes that were made.", nil},
+	{"failed", "The command did not do all that it was asked, for the reason in its message, which has no code of its own.", "`crm revisions` shows whether anything was changed, `crm status` what is wrong with the cluster.", nil},
+
 	// What the daemon answers with; programs that use the API get the same words.
 	{api.CodeDenied, "No role of yours allows it.", "`crm acl explain` lists what you may do, and by which rule. Root may do everything.", nil},
 	{api.CodeConflict, "Somebody else changed the same object at the same moment.", "Try again: it is made on the newest configuration then.", nil},
@@ -113,7 +126,7 @@ var errorCodes = []errorCode{
 		"`crm cluster status` says who is missing. When the others are gone for good: `crm cluster recover`.", nil},
 	{api.CodeUnknown, "There was no answer in time. The change may still take effect.", "Look at the configuration before you repeat it.", nil},
 	{api.CodeBad, "The daemon does not understand the request.", "`crm` may be newer than the daemon, while a cluster is upgraded.", nil},
-	{api.CodeNotFound, "There is no such thing.", "", nil},
+	{api.CodeNotFound, "There is no such thing.", "`crm status` and `crm configure show` list names.", nil},
 	{api.CodeState, "The cluster or the node is not in a state in which this can be done.", "", nil},
 	{api.CodeInternal, "The daemon failed at something that it should be able to do.", "Its log has more: `journalctl -u quorated`. `crm report` packs what a report of the fault needs.", nil},
 	{api.CodeBusy, "You have too many connections or requests open.", "", nil},
@@ -147,8 +160,5 @@ func (s *Shell) explainCode(c *errorCode) {
 
 // line is what is printed of the hint.
 func (h *hinted) line() string {
-	if h.code == "" {
-		return fmt.Sprintf("Hint: %s\n", h.hint)
-	}
-	return fmt.Sprintf("Hint: %s (crm help %s)\n", h.hint, h.code)
+	return fmt.Sprintf("Hint: %s (crm help %s)\n", h.hint, causeOf(h))
 }

@@ -19,7 +19,7 @@ import (
 // drillRow is the command crm drill.
 func drillRow() *row {
 	return &row{name: "drill", json: true, args: "[all | node NODE... | site ATTRIBUTE=VALUE | link LINK | quorum | disk NODE] [--live [--time TIME] [--yes]]", example: "crm drill node alpha",
-		help: "play a disaster on a copy of the cluster: which services come back where, and after how long at worst; exit code 1 if one does not. With --live nodes, a link or the quorum are lost really, after you have typed the name of the cluster: for TIME at most, and until Ctrl-C", run: (*Shell).cmdDrill, complete: completeDrill}
+		help: "play a disaster on a copy of the cluster: which services come back where, and after how long at worst; exit code 1 if one does not. With --live nodes, a link, a disk or the quorum are lost really, after you have typed the name of the cluster: for TIME at most, and until Ctrl-C", run: (*Shell).cmdDrill, complete: completeDrill}
 }
 
 func completeDrill(s *Shell, words []string) []string {
@@ -263,7 +263,7 @@ func withoutLink(doc *cib.Document, link string, nodes []string) (drill.Scenario
 			continue
 		}
 		own := []string{n.Name}
-		for _, l := range n.Links {
+		for _, l := range doc.Config.Cluster.Joining(n) {
 			if !slices.Contains(names, l.Link) {
 				names = append(names, l.Link)
 			}
@@ -282,14 +282,14 @@ func withoutLink(doc *cib.Document, link string, nodes []string) (drill.Scenario
 				links[name] = len(parts) - 1
 			}
 		}
-		for _, l := range n.Links {
+		for _, l := range doc.Config.Cluster.Joining(n) {
 			if l.Link != link {
 				links[l.Link] = len(parts) - 1
 			}
 		}
 	}
 	if !slices.Contains(names, link) {
-		return drill.Scenario{}, fmt.Errorf("there is no link %s; the links are %s", link, orNone(strings.Join(names, ", ")))
+		return drill.Scenario{}, notFound("there is no link %s; the links are %s", link, orNone(strings.Join(names, ", ")))
 	}
 	largest := slices.MaxFunc(parts, func(a, b []string) int { return len(a) - len(b) })
 	sc := drill.Scenario{Name: "Link " + link + " is gone: the other links carry the cluster"}

@@ -40,7 +40,7 @@ func (s *Shell) cmdScore(c *call) error {
 	if err != nil {
 		return err
 	}
-	f := &security.Facts{State: st, Local: l, Now: time.Now().UTC()}
+	f := &security.Facts{State: st, Local: l, Now: time.Now().UTC(), Metadata: s.metadataOf(c.ctx)}
 	if text, err := os.ReadFile(filepath.Join(s.folder("var"), verifiedFile)); err == nil {
 		if at, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
 			f.Backup = time.Unix(at, 0)
@@ -80,17 +80,22 @@ func (s *Shell) cmdScore(c *call) error {
 				continue
 			}
 			s.printf("WRONG  %s\n", x.Practice)
-			for _, w := range x.Wrong {
-				s.printf("         %s\n", w)
-			}
-			s.printf("       Why it matters: %s\n       Mend it: %s\n", x.Why, x.Mend)
+			s.printWrong(x.Wrong, x.Why, x.Mend)
 		}
 		s.printf("%d of %d practices are followed.\n", good, len(list))
 	}
 	if err == nil && good < len(list) {
-		err = fmt.Errorf("%d practices are not followed", len(list)-good)
+		err = coded(codeWeak, fmt.Errorf("%d practices are not followed", len(list)-good), "")
 	}
 	return err
+}
+
+// printWrong prints the body of a finding.
+func (s *Shell) printWrong(wrong []string, why, mend string) {
+	for _, w := range wrong {
+		s.printf("         %s\n", w)
+	}
+	s.printf("       Why it matters: %s\n       Mend it: %s\n", why, mend)
 }
 
 // lostServices names the services that do not come back when some node is lost.

@@ -59,9 +59,9 @@ func noObject(c *cib.Configuration, id string) error {
 		names = append(names, it.ID)
 	}
 	if near := cib.Nearest(id, names); near != "" {
-		return fmt.Errorf("object %s does not exist; did you mean %q?", id, near)
+		return notFound("object %s does not exist; did you mean %q?", id, near)
 	}
-	return fmt.Errorf("object %s does not exist", id)
+	return notFound("object %s does not exist", id)
 }
 
 func setPair(id, name, value string, lists ...[]cib.AttributeSet) error {

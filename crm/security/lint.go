@@ -1,0 +1,134 @@
+package security
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/quorate/quorate/crm/cib"
+)
+
+// Severity says how bad a weakness is.
+type Severity string
+
+// Severities, the worst first.
+const (
+	High   Severity = "high"   // data or passwords are at risk
+	Medium Severity = "medium" // services may stay down
+	Low    Severity = "low"
+)
+
+// Weakness is a setting that is allowed and unwise.
+type Weakness struct {
+	Rule     string   `json:"rule"`
+	Severity Severity `json:"severity"`
+	Wrong    []string `json:"wrong"`
+	Why      string   `json:"why"`
+	Mend     string   `json:"mend"`
+}
+
+// lints need only the configuration. Their names stay as they are.
+var lints = []struct {
+	rule      string
+	severity  Severity
+	why, mend string
+	check     func(f *Facts) []string
+}{
+	{"fencing", High, "a node that is lost may still write while another takes over", "crm configure primitive NAME stonith:AGENT ... ; crm configure property fencing-enabled=true", unfenced},
+	{"startup-fencing", High, "a node that was never heard is taken to run nothing", "crm configure property startup-fencing=true", func(f *Facts) []string {
+		return when(!cib.IsTrue(cib.EffectiveProperty(f.State.Document, "startup-fencing")), "startup-fencing is off")
+	}},
+	{"quorum", High, "both parts of a split cluster run the same services", "crm configure property no-quorum-policy=stop", withoutQuorum},
+	{"ignored-stop", High, "a service that did not stop is started elsewhere, too", "crm configure edit RESOURCE ; take on-fail=ignore away", services("failed stops are ignored", func(c *cib.Configuration, r *cib.Resource, _ []cib.AttributeSet) bool {
+		onFail, _ := cib.Value(c.OpDefaults, "on-fail")
+		for _, op := range r.Operations.List {
+			if op.Name == "stop" {
+				onFail = cmp.Or(setting(&op, "on-fail"), onFail)
+			}
+		}
+		return onFail == "ignore"
+	})},
+	{"open-secret", High, "whoever reads the configuration, a backup or a report has these passwords", "crm secret adopt", plainSecrets},
+	{"no-monitor", Medium, "nobody notices when the service dies", "crm configure monitor RESOURCE 10s", services("not monitored", func(_ *cib.Configuration, r *cib.Resource, _ []cib.AttributeSet) bool {
+		return !slices.ContainsFunc(r.Operations.List, func(op cib.Operation) bool {
+			ms, _ := cib.ParseInterval(op.Interval)
+			return op.IDRef != "" || op.Name == "monitor" && ms > 0 && cib.IsTrue(cmp.Or(setting(&op, "enabled"), "true"))
+		}) && r.Operations.IDRef == ""
+	})},
+	{"unlimited-retries", Medium, "a service that fails on a sick node is restarted there for ever", "crm configure rsc_defaults migration-threshold=3 failure-timeout=10min", services("no migration-threshold", func(_ *cib.Configuration, _ *cib.Resource, meta []cib.AttributeSet) bool {
+		text, _ := cib.Value(meta, "migration-threshold")
+		n, err := strconv.Atoi(text)
+		return err != nil || n <= 0 || n >= int(cib.Infinity)
+	})},
+	{"maintenance", Medium, "nothing is recovered", "crm maintenance off", func(f *Facts) []string {
+		return when(cib.IsTrue(cib.EffectiveProperty(f.State.Document, "maintenance-mode")), "the cluster is in maintenance")
+	}},
+	{"one-link", Medium, "the loss of one cable or switch cuts a node off, and it is fenced", "crm export site.toml ; add a link under [nodes.NAME] ; crm apply site.toml", links},
+	{"no-alert", Low, "failures and alarms wait until somebody looks", "crm configure alert NAME PROGRAM", unalerted},
+	{"no-roles", Low, "whoever works as root can do anything", "crm configure acl_target USER operator", roles},
+	{"unused-secret", Low, "it is kept for a rollback, and goes into each backup", "crm secret rm NAME", func(f *Facts) (wrong []string) {
+		used := cib.SecretReferences(&f.State.Document.Config)
+		for _, s := range f.State.Secrets {
+			wrong = append(wrong, when(!slices.Contains(used, cib.ReferencePrefix+"store:"+s.Name), "nothing refers to "+s.Name)...)
+		}
+		return wrong
+	}},
+}
+
+// Lint lists the weak settings of a configuration, the worst first. Of the facts it needs State.Document and Now.
+func Lint(f *Facts) []Weakness {
+	out := []Weakness{}
+	for _, l := range lints {
+		if wrong := l.check(f); len(wrong) > 0 {
+			out = append(out, Weakness{l.rule, l.severity, wrong, l.why, l.mend})
+		}
+	}
+	return out
+}
+
+// LintRules names the rules of Lint.
+func LintRules() (names []string) {
+	for _, l := range lints {
+		names = append(names, l.rule)
+	}
+	return names
+}
+
+func when(is bool, text string) []string {
+	if is {
+		return []string{text}
+	}
+	return nil
+}
+
+// services makes a check of all primitives but fence devices. weak gets each with the operations of its template before its own, and with the
+// meta-attributes that it has or inherits, the nearest first.
+func services(text string, weak func(c *cib.Configuration, r *cib.Resource, meta []cib.AttributeSet) bool) func(*Facts) []string {
+	return func(f *Facts) (wrong []string) {
+		c := &f.State.Document.Config
+		byID, parents := map[string]*cib.Resource{}, map[*cib.Resource]*cib.Resource{}
+		cib.EachResource(c, func(r, parent *cib.Resource) { byID[r.ID], parents[r] = r, parent })
+		cib.EachResource(c, func(r, parent *cib.Resource) {
+			whole, meta := *r, r.Meta
+			if t := byID[r.Template]; t != nil {
+				whole.Class, whole.Operations.List, meta = t.Class, slices.Concat(t.Operations.List, r.Operations.List), slices.Concat(meta, t.Meta)
+			}
+			for ; parent != nil; parent = parents[parent] {
+				meta = slices.Concat(meta, parent.Meta)
+			}
+			if r.Kind == cib.Primitive && whole.Class != "stonith" && weak(c, &whole, slices.Concat(meta, c.ResourceDefaults)) {
+				wrong = append(wrong, r.ID+": "+text)
+			}
+		})
+		return wrong
+	}
+}
+
+// setting returns an attribute or meta-attribute of an operation.
+func setting(op *cib.Operation, name string) string {
+	if at := slices.IndexFunc(op.Extra, func(a cib.Attr) bool { return a.Name == name }); at >= 0 {
+		return op.Extra[at].Value
+	}
+	value, _ := cib.Value(op.Meta, name)
+	return value
+}

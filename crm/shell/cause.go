@@ -1,0 +1,61 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/cibxml"
+)
+
+// notFound says that something which was named is not there.
+func notFound(format string, args ...any) error {
+	return coded(api.CodeNotFound, fmt.Errorf(format, args...), "")
+}
+
+func holds[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+// causeOf returns the code of any error: the one that it was given, or else the one of its type.
+func causeOf(err error) string {
+	if h, ok := errors.AsType[*hinted](err); ok && h.code != "" {
+		return h.code
+	}
+	if e, ok := errors.AsType[*client.Error](err); ok && findCode(e.Reply.Code) != nil {
+		return e.Reply.Code
+	}
+	switch {
+	case holds[*usageError](err):
+		return "bad-usage"
+	case holds[*cibcrm.MissingError](err):
+		return api.CodeNotFound
+	case holds[*cibcrm.Error](err), holds[*cibxml.SyntaxError](err):
+		return "bad-text"
+	case holds[*cib.InUseError](err):
+		return "in-use"
+	case holds[*editor.ConflictError](err):
+		return api.CodeConflict
+	case holds[*audit.BadRecord](err):
+		return "log-damaged"
+	case holds[*editor.BusyError](err), errors.Is(err, context.DeadlineExceeded):
+		return "timed-out"
+	case errors.Is(err, context.Canceled):
+		return "interrupted"
+	case errors.Is(err, client.ErrNotRunning):
+		return "not-running"
+	case holds[*fs.PathError](err), errors.Is(err, fs.ErrNotExist):
+		return "bad-file"
+	case holds[*editor.InvalidError](err), holds[*errorList](err):
+		return "invalid"
+	}
+	return "failed"
+}
