@@ -51,7 +51,7 @@ type cmapEntry struct{ key, kind, value string }
 // cmap lists the keys that are served. Numbers of nodes are their ids less one: fence agents make keys of them, and ids
 // are never used again.
 func cmap(c *cluster) []cmapEntry {
-	list := []cmapEntry{{"totem.cluster_name", "str", c.state.Name}}
+	list := []cmapEntry{{"totem.cluster_name", "str", c.state.ClusterName()}}
 	for i := range c.state.Members {
 		m := &c.state.Members[i]
 		if m.Removed {

@@ -30,7 +30,7 @@ type monOptions struct {
 	stylesheet, title       string
 	once, daemon, simple    bool
 	byNode, inactive, brief bool
-	timing, detail          bool
+	timing, detail, keyHelp bool
 	node, resource, bans    string
 	interval                time.Duration
 	sections                map[string]bool
@@ -277,6 +277,12 @@ func (m *mon) screen() string {
 func (m *mon) watch(clear string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
+	var keys <-chan byte
+	if clear != "" {
+		typed, restore := m.keys()
+		defer restore()
+		keys = typed
+	}
 	for {
 		text, err := m.render()
 		if err != nil {
@@ -285,12 +291,17 @@ func (m *mon) watch(clear string) int {
 				text = m.html("<p class=\"warning\">" + htmlEscaper.Replace(strings.TrimSpace(text)) + "</p>\n")
 			}
 		}
+		if m.o.keyHelp {
+			text = monKeyHelp()
+		}
 		if err := m.write(clear + text); err != nil {
 			return m.fail(exitCantCreate, "%v", err)
 		}
 		select {
 		case <-ctx.Done():
 			return exitOK
+		case key := <-keys:
+			m.o.press(key)
 		case <-time.After(m.o.interval):
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -115,11 +116,23 @@ func listNodes(f *frame, c *cluster, l *api.Local, reached map[string]bool, part
 
 // liveCIB returns the document of the running cluster, or of the file that CIB_file names, as XML.
 func liveCIB() ([]byte, error) {
-	c, end, err := open()
+	c, end, err := openView()
 	if err != nil {
 		return nil, err
 	}
 	defer end()
+	if c.old { // have-quorum="0" says so, as in Pacemaker
+		l, err := c.local()
+		if err != nil {
+			return nil, err
+		}
+		if !l.StatusOnly { // else the daemon refuses below: a part must not pass for the whole
+			state, doc := *c.state, *c.doc
+			status.WithoutLeader(&doc, l)
+			state.Document = &doc
+			return cibxml.Write(status.CIB(&state, ""), cibxml.Options{}), nil
+		}
+	}
 	if c.client != nil {
 		// The daemon's form has what the policy sees: the state of nodes with their facts.
 		return c.client.CIB(c.ctx, false)

@@ -55,6 +55,7 @@ func (c *cluster) view() (*model.Cluster, error) {
 		return nil, err
 	}
 	if c.client != nil {
+		status.FeatureSets(m)
 		for _, p := range status.OwnProperties(c.state) {
 			m.Options.Properties[p.Name] = p.Value
 		}

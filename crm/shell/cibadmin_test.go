@@ -14,18 +14,7 @@ import (
 // addresses, which XML carries as comments, and comments of people stay.
 func TestCibadmin_KeepsMembers(t *testing.T) {
 	c := newCluster(t).online()
-	t.Setenv("QUORATE_SOCKET", c.socket)
-	t.Setenv("CIB_file", "")
-	t.Setenv("CIB_shadow", "")
-	tool := func(name string, args ...string) string {
-		t.Helper()
-		run, _ := compat.Lookup(name)
-		var out, errs bytes.Buffer
-		if code := run(compat.IO{In: strings.NewReader(""), Out: &out, Err: &errs}, args); code != 0 {
-			t.Fatalf("%s %v: exit %d: %s", name, args, code, errs.String())
-		}
-		return out.String()
-	}
+	tool := c.tools(t)
 	links := c.now().Document.Config.Nodes[0].Links
 	if len(links) == 0 {
 		t.Fatal("the node has no link to begin with")
@@ -55,5 +44,42 @@ func TestCibadmin_KeepsMembers(t *testing.T) {
 	check("--replace")
 	if got := c.must("configure", "show"); !strings.Contains(got, "5: n1") || strings.Contains(got, "dc-version") {
 		t.Errorf("after --replace:\n%s", got)
+	}
+}
+
+// tools returns what runs one of Pacemaker's tools on the cluster, and gives its output.
+func (c *cluster) tools(t *testing.T) func(name string, args ...string) string {
+	t.Setenv("QUORATE_SOCKET", c.socket)
+	t.Setenv("CIB_file", "")
+	t.Setenv("CIB_shadow", "")
+	return func(name string, args ...string) string {
+		t.Helper()
+		run, _ := compat.Lookup(name)
+		var out, errs bytes.Buffer
+		if code := run(compat.IO{In: strings.NewReader(""), Out: &out, Err: &errs}, args); code != 0 {
+			t.Fatalf("%s %v: exit %d: %s", name, args, code, errs.String())
+		}
+		return out.String()
+	}
+}
+
+// The tools show a live cluster as crm does: under its present name, with members that are not called old, and without quorum too.
+func TestTools_LiveFacts(t *testing.T) {
+	c := newCluster(t).online()
+	tool := c.tools(t)
+	c.must("cluster", "rename", "boutique")
+	if got := tool("corosync-cmapctl", "-g", "totem.cluster_name"); !strings.Contains(got, "= boutique") {
+		t.Errorf("after the renaming: %s", got)
+	}
+	for _, got := range []string{tool("crm_mon", "-1R"), c.must("status", "detail")} {
+		if !strings.Contains(got, "feature set 3.") {
+			t.Errorf("details:\n%s", got)
+		}
+	}
+	c.mu.Lock()
+	c.local.Quorate, c.local.Leader = false, ""
+	c.mu.Unlock()
+	if got := tool("cibadmin", "-Q"); !strings.Contains(got, `have-quorum="0"`) || !strings.Contains(got, "boutique") {
+		t.Errorf("without quorum:\n%s", got)
 	}
 }

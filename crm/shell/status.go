@@ -276,6 +276,9 @@ func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
 	if err != nil {
 		return err
 	}
+	if snap.State != nil {
+		status.FeatureSets(cluster)
+	}
 	look := &outlook{cluster: cluster, state: snap.State, local: local, quorate: quorate}
 	if r.top {
 		s.printTop(look, leader, r.width)

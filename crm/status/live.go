@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -41,4 +42,14 @@ func FencingEvents(s *command.State) (list []FencingEvent) {
 		list = append(list, e)
 	}
 	return list
+}
+
+// FeatureSets gives the members of a live cluster the feature set that its tools stand for. Pacemaker's nodes tell theirs in an
+// attribute, and one that does not is shown as old.
+func FeatureSets(c *model.Cluster) {
+	for _, n := range c.Nodes {
+		if n.Kind == model.ClusterNode && n.Online {
+			n.Attributes["#feature-set"] = PacemakerFeatureSet
+		}
+	}
 }
