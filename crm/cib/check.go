@@ -399,10 +399,14 @@ func (k *checker) sets(where string, list []AttributeSet, option func(string) *O
 				k.error(pos, where, "", "a value in set %s has no name", s.ID)
 				continue
 			}
-			if p.Name != "" && seen[p.Name] {
+			twice := p.Name != "" && seen[p.Name]
+			if twice {
 				k.warn(pos, where, "remove one of them", "%s is given twice in set %s; the first value counts", p.Name, s.ID)
 			}
 			seen[p.Name] = true
+			if what := pasted(p.Value); what != "" {
+				k.warn(pos, where, "if it was copied from a page, type it again", "the value of %s has %s", p.Name, what)
+			}
 			if option == nil || p.Name == "" || p.NoValue || p.IDRef != "" {
 				continue
 			}
@@ -410,7 +414,7 @@ func (k *checker) sets(where string, list []AttributeSet, option func(string) *O
 			if o == nil {
 				continue
 			}
-			if len(o.Old) > 0 {
+			if len(o.Old) > 0 || len(list) > 1 {
 				switch first, had := given[o.Name]; {
 				case len(s.Rules) > 0:
 				case !had:
@@ -418,9 +422,13 @@ func (k *checker) sets(where string, list []AttributeSet, option func(string) *O
 						given = make(map[string]NVPair)
 					}
 					given[o.Name] = p
-				case first.Name != p.Name && !strings.EqualFold(first.Value, p.Value):
+				case strings.EqualFold(first.Value, p.Value):
+				case first.Name != p.Name:
 					value, _ := lookup(list, o.Name)
 					k.warn(pos, where, "remove one of them", "%s and %s are two names of one option, with different values; %s=%s counts", first.Name, p.Name, o.Name, value)
+				case !twice:
+					value, _ := lookup(list, p.Name)
+					k.warn(pos, where, "remove one of them", "%s has different values in two sets; %s=%s counts", p.Name, p.Name, value)
 				}
 			}
 			if err := o.Check(p.Value); err != nil && !strings.EqualFold(p.Value, "#default") {
@@ -428,6 +436,27 @@ func (k *checker) sets(where string, list []AttributeSet, option func(string) *O
 			}
 		}
 	}
+}
+
+// pasted names what a web page or word processor has left in a value, unseen; "" = nothing.
+func pasted(value string) string {
+	for i, r := range value {
+		switch r {
+		case '\u00a0', '\u202f':
+			return "a no-break space in it"
+		case '\u200b', '\u2060', '\ufeff', '\u00ad':
+			return fmt.Sprintf("an invisible character (%U) in it", r)
+		case '\r':
+			if i == len(value)-1 {
+				return "the line end of Windows at its end"
+			}
+		case '“', '”', '„', '‘', '’':
+			if i == 0 {
+				return "typographic quotes, which are part of it"
+			}
+		}
+	}
+	return ""
 }
 
 // unknownNames warns about names that no table knows.

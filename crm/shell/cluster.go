@@ -19,11 +19,11 @@ import (
 )
 
 func clusterLevel() *level {
-	return withPcs(&level{name: "cluster", help: "Make, join, start and stop the cluster on this node.", commands: append([]*row{
-		{name: "init", args: "--name CLUSTER [--node NAME] [--link LINK=ADDRESS ...] [--witness] [--config FILE]",
+	return withPcs(&level{name: "cluster", switches: true, help: "Make, join, start and stop the cluster on this node.", commands: append([]*row{
+		{name: "init", args: "--name CLUSTER [--node NAME] [--link LINK=ADDRESS ... | -i INTERFACE ...] [--witness] [--config FILE]",
 			example: "crm cluster init --name web --node alpha --link lan=10.0.0.1", help: "make a new cluster with this node", run: (*Shell).cmdInit},
-		{name: "join", args: "TOKEN [--node NAME] [--link LINK=ADDRESS ...] [--witness]", example: "crm cluster join TOKEN --node beta --link lan=10.0.0.2",
-			help: "join a cluster with a token that \"cluster token create\" made there", run: (*Shell).cmdJoin},
+		{name: "join", args: "TOKEN | -c MEMBER [--node NAME] [--link LINK=ADDRESS ... | -i INTERFACE ...] [--witness]", example: "crm cluster join TOKEN --node beta --link lan=10.0.0.2",
+			help: "join a cluster with a token that \"cluster token create\" made there; -c fetches one from a member by ssh", run: (*Shell).cmdJoin},
 		{name: "trace", json: true, example: "crm cluster trace", help: "show the messages that come to this node from the others, in words, until it is interrupted; the audit log has who looked", run: (*Shell).cmdClusterTrace},
 		{name: "token", json: true, args: "create [NODE] [--lifetime TIME] | list | revoke ID", example: "crm cluster token create beta", help: "make, list or revoke join tokens", run: (*Shell).cmdToken},
 		{name: "start", args: "[--all | NODE ...]", example: "crm cluster start --all", help: "start the daemon on this node, or on others by ssh", run: (*Shell).cmdStart},
@@ -42,8 +42,11 @@ func clusterLevel() *level {
 		{name: "watchdog", json: true, args: "test", example: "crm cluster watchdog test", help: "say what the watchdogs of the nodes would do, without doing it", run: (*Shell).cmdWatchdog},
 		{name: "firewall", args: "[--format nftables|iptables|firewalld] [--join ADDRESS|NETWORK]...", example: "crm cluster firewall | nft -f -",
 			help: "print rules that let only the nodes to the ports of the cluster, and those that are to join", run: (*Shell).cmdFirewall},
-		{name: "enable", help: "start the daemon at boot", run: (*Shell).cmdEnable},
-		{name: "disable", help: "do not start the daemon at boot", run: (*Shell).cmdEnable},
+		{name: "enable", args: "[--all | NODE ...]", example: "crm cluster enable --all", help: "start the daemon at boot; on other nodes by ssh", run: (*Shell).cmdEnable},
+		{name: "disable", args: "[--all | NODE ...]", example: "crm cluster disable --all", help: "do not start the daemon at boot; on other nodes by ssh", run: (*Shell).cmdEnable},
+		{name: "run", raw: true, args: "COMMAND [NODE ...]", example: "crm cluster run 'df -h /'", help: "run a shell command on all nodes, or on the named ones, by ssh", run: (*Shell).cmdClusterRun},
+		{name: "copy", args: "FILE [NODE ...]", example: "crm cluster copy /etc/apache2/ports.conf", help: "copy a file with its owner and mode to the same place on the other nodes, by ssh", run: (*Shell).cmdClusterCopy},
+		{name: "diff", args: "[--checksum] FILE [NODE ...]", example: "crm cluster diff /etc/hosts", help: "show how a file differs on the other nodes, by ssh", run: (*Shell).cmdClusterDiff},
 	}, replacedCluster()...)})
 }
 
@@ -60,6 +63,9 @@ func (s *Shell) cmdInit(c *call) error {
 	}
 	cl, err := s.live()
 	if err != nil {
+		return err
+	}
+	if err := s.ensureDaemon(c.ctx, cl); err != nil {
 		return err
 	}
 	ask := s.asker()
@@ -97,6 +103,11 @@ func (s *Shell) cmdJoin(c *call) error {
 	if err != nil {
 		return err
 	}
+	if j.member != "" {
+		if err := s.fetchToken(c, j); err != nil {
+			return err
+		}
+	}
 	if len(j.rest) != 1 {
 		return c.usage("the token is missing; \"crm cluster token create\" on a node of the cluster makes one")
 	}
@@ -117,6 +128,9 @@ func (s *Shell) cmdJoin(c *call) error {
 	}
 	cl, err := s.live()
 	if err != nil {
+		return err
+	}
+	if err := s.ensureDaemon(c.ctx, cl); err != nil {
 		return err
 	}
 	if err := cl.Join(c.ctx, api.JoinRequest{Token: token, Node: j.node, Links: j.links, Witness: j.witness}); err != nil {
@@ -218,9 +232,6 @@ func (s *Shell) cmdStart(c *call) error {
 
 func (s *Shell) cmdStop(c *call) error {
 	if done, err := s.severalNodes(c, "stop", s.cmdStop); done {
-		return err
-	}
-	if err := c.want(0, 0); err != nil {
 		return err
 	}
 	cl, err := s.live()
@@ -450,6 +461,7 @@ func (s *Shell) showHealth(l *api.Local) {
 }
 
 func (s *Shell) cmdRemove(c *call) error {
+	c.args, _ = shadowWords(c.args, "-c", "--cluster-node", "-q", "--quiet") // crmsh has "remove -c NODE"
 	if err := c.want(1, 1); err != nil {
 		return err
 	}
@@ -486,7 +498,7 @@ func (s *Shell) cmdRecover(c *call) error {
 		return err
 	}
 	names := strings.Join(c.args, ", ")
-	if !s.sure(fmt.Sprintf("Are %s really off? What only they know is lost, and their resources start here at once", names)) {
+	if !s.sure(fmt.Sprintf("Is each of these really off: %s? What only they know is lost, and their resources start here at once", names)) {
 		return nil
 	}
 	reply, err := cl.Recover(c.ctx, api.RecoverRequest{Dead: c.args})
@@ -625,7 +637,7 @@ func (s *Shell) cmdClusterRename(c *call) error {
 }
 
 func (s *Shell) cmdEnable(c *call) error {
-	if err := c.want(0, 0); err != nil {
+	if done, err := s.severalNodes(c, c.cmd.name, s.cmdEnable); done {
 		return err
 	}
 	return systemctl(c.ctx, c.cmd.name)

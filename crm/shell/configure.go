@@ -940,7 +940,8 @@ func (s *Shell) cmdSchema(c *call) error {
 		s.printf("%s\n", cmp.Or(w.doc.Head.ValidateWith, status.PacemakerSchema)) // a running cluster has none of its own
 		return nil
 	}
-	if _, ok := cib.ParseSchema(c.args[0]); !ok {
+	// Pacemaker 3 has the series 4, whose documents are a subset of the newest one here.
+	if schema, ok := cib.ParseSchema(c.args[0]); !ok || cib.Newest.Before(schema) && schema.Major != 4 {
 		return fmt.Errorf("%q is no schema; they are called pacemaker-3.9 and the like", c.args[0])
 	}
 	w.doc.Head.ValidateWith = c.args[0]

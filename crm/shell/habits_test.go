@@ -390,3 +390,33 @@ func TestRelated_Agent(t *testing.T) {
 	}
 	o.refusedOffline("did you mean ocf:heartbeat:Own?", "configure", "primitive", "r2", "ocf:acme:Own")
 }
+
+// What is stored and will not do what it looks like is told by the command that stores it.
+func TestStored_NotAsItLooks(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ words, want string }{
+		{"resource param w set listen \u201880\u2019", "typographic quotes"},
+		{"resource param w set listen 80\r", "line end of Windows"},
+		{"resource param w set listen 8\u200b0", "U+200B"},
+		{"configure primitive x ocf:test:Web params listen=80\u00a0a=b", "no-break space"},
+		{"configure property other: batch-limit=2", "batch-limit=1 counts"},
+		{"configure schema pacemaker-99.9", "is no schema"},
+	} {
+		o := newOffline(t)
+		o.agents("test/Web")
+		o.must("configure", "primitive", "w", "ocf:test:Web")
+		o.must("configure", "property", "batch-limit=1")
+		if _, _, errs := o.crm("", strings.Split(c.words, " ")...); !strings.Contains(errs, c.want) {
+			t.Errorf("%q says %q, want %q", c.words, errs, c.want)
+		}
+	}
+}
+
+func TestConstraints_OfGroupAndClone(t *testing.T) {
+	t.Parallel()
+	o := newOffline(t)
+	o.crm("primitive m ocf:test:Dummy\ngroup mg m\nclone mc mg\nlocation outer mc 5: n1\n", "configure")
+	if got := o.must("resource", "constraints", "m"); got != "location outer mc 5: n1\n" {
+		t.Errorf("constraints of a member: %q", got)
+	}
+}

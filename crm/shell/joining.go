@@ -1,33 +1,61 @@
 package shell
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 )
 
 // joining is what init and join take.
 type joining struct {
 	name, node, config string
+	member             string // that is asked for a token by ssh
 	links              []api.Link
 	witness            bool
 	lifetime           time.Duration
 	rest               []string
 }
 
+// shortJoining are the short options of crmsh's init and join.
+var shortJoining = map[string]string{"-n": "--name", "-i": "--interface", "-c": "--cluster-node", "-u": "--unicast", "-q": "--quiet", "-A": "--admin-ip",
+	"-s": "--sbd-device", "-S": "--enable-sbd", "-w": "--watchdog", "-N": "--nodes"}
+
+// laterJoining are options of crmsh for what is a step of its own here. To pass over them would leave a cluster without the fencing, the
+// nodes or the address that were asked for.
+var laterJoining = map[string]string{
+	"--admin-ip":       `afterwards "crm configure primitive admin-ip IPaddr2 params ip=ADDRESS"`,
+	"--nodes":          `afterwards "crm cluster join -c MEMBER" on each further node`,
+	"--qnetd-hostname": `afterwards "crm cluster join TOKEN --witness" on that machine`,
+	"--sbd-device":     watchdogInstead,
+	"--enable-sbd":     watchdogInstead,
+	"--watchdog":       watchdogInstead,
+}
+
+const watchdogInstead = "watchdog and shared disk are set in [watchdog] of quorated.toml: docs/operating/fencing.md"
+
 func (c *call) joining() (*joining, error) {
 	j := &joining{}
 	for i := 0; i < len(c.args); i++ {
 		a := c.args[i]
 		name, value, has := strings.Cut(a, "=")
+		name = cmp.Or(shortJoining[name], name)
+		if instead := laterJoining[name]; instead != "" {
+			return nil, coded(codeElsewhere, fmt.Errorf("%s of crmsh is a step of its own here: nothing was done", a), instead)
+		}
 		switch name {
-		case "--name", "--node", "--link", "--config", "--lifetime":
+		case "--unicast", "--quiet", "--no-overwrite-sshkey": // so it is anyway
+			continue
+		case "--name", "--node", "--link", "--config", "--lifetime", "--interface", "--cluster-node":
 			if !has {
 				if i+1 >= len(c.args) {
 					return nil, c.usage("%s needs a value", a)
@@ -50,6 +78,21 @@ func (c *call) joining() (*joining, error) {
 			j.name = value
 		case "--node":
 			j.node = value
+		case "--cluster-node":
+			if c.cmd.name != "join" {
+				return nil, c.usage("%s is for join", a)
+			}
+			j.member = value
+		case "--interface":
+			address, err := addressOf(value)
+			if err != nil {
+				return nil, err
+			}
+			link := "lan" // named by their order, which is the same on all nodes
+			if len(j.links) > 0 {
+				link += strconv.Itoa(len(j.links) + 1)
+			}
+			j.links = append(j.links, api.Link{Name: link, Address: address})
 		case "--config":
 			j.config = value
 		case "--lifetime":
@@ -67,6 +110,66 @@ func (c *call) joining() (*joining, error) {
 		}
 	}
 	return j, nil
+}
+
+// addressOf is the address of a network interface; an address stands for itself.
+func addressOf(name string) (string, error) {
+	if net.ParseIP(name) != nil {
+		return name, nil
+	}
+	card, err := net.InterfaceByName(name)
+	if err != nil {
+		return "", fmt.Errorf("this machine has no network interface %q", name)
+	}
+	addresses, err := card.Addrs()
+	if err != nil {
+		return "", fmt.Errorf("addresses of %s: %w", name, err)
+	}
+	found := usable(addresses)
+	if len(found) != 1 { // one of several may be that of a service, and move away
+		return "", fmt.Errorf("%s has %d addresses that others can reach: name one with --link lan=ADDRESS", name, len(found))
+	}
+	return found[0], nil
+}
+
+// fetchToken has a member make the token for this node.
+func (s *Shell) fetchToken(c *call, j *joining) error {
+	if len(j.rest) > 0 {
+		return c.usage("either a token or -c")
+	}
+	if err := j.complete(false, s.asker()); err != nil {
+		return err
+	}
+	if wrong := wrongName(j.node); wrong != "" {
+		return errors.New(wrong)
+	}
+	out, err := remoteOutput(c.ctx, j.member, "crm cluster token create "+j.node, nil)
+	if words := strings.Fields(string(out)); len(words) > 0 {
+		j.rest = words[len(words)-1:] // a login script may have greeted first
+	}
+	return err
+}
+
+// ensureDaemon starts the daemon of a machine that is to be in a cluster, now and at each boot, as crmsh's init and join do. It leaves
+// alone what runs already, and what is not this machine's systemd unit.
+func (s *Shell) ensureDaemon(ctx context.Context, cl *client.Client) error {
+	usual := client.Socket(func(string) string { return "" })
+	if s.opts.host != "" || cmp.Or(s.opts.socket, client.Socket(s.cfg.Getenv)) != usual {
+		return nil
+	}
+	if _, err := os.Stat("/run/systemd/system"); err != nil { // sd_booted(3)
+		return nil
+	}
+	if _, err := cl.Local(ctx); !errors.Is(err, client.ErrNotRunning) {
+		return nil
+	}
+	for _, verb := range []string{"start", "enable"} {
+		if err := systemctl(ctx, verb); err != nil {
+			return err
+		}
+	}
+	s.info("quorated is started, and starts at boot from now on")
+	return nil
 }
 
 // afterInit is what to do with a cluster that was just made.

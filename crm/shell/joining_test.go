@@ -91,3 +91,22 @@ func TestJoin_BadToken(t *testing.T) {
 		}
 	}
 }
+
+// Guides and modules for crmsh make clusters with its short options. Those that ask for fencing are never passed over.
+func TestJoining_OptionsOfCrmsh(t *testing.T) {
+	t.Parallel()
+	read := func(line string) (*joining, error) {
+		words := strings.Fields(line)
+		return (&call{cmd: &row{name: words[0]}, args: words[1:]}).joining()
+	}
+	j, err := read("init -n hana -u -q --no-overwrite-sshkey -i 10.0.0.1 --interface=10.1.0.1")
+	if err != nil || j.name != "hana" || len(j.links) != 2 || j.links[1].Name != "lan2" || j.links[1].Address != "10.1.0.1" {
+		t.Errorf("joining() = %+v, %v", j, err)
+	}
+	for line, want := range map[string]string{"init -s /dev/sdb": "nothing was done", "join -c a -w /dev/watchdog": "nothing was done",
+		"init -i nosuch0": "no network interface", "init -c a": "is for join"} {
+		if _, err := read(line); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", line, err, want)
+		}
+	}
+}

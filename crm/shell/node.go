@@ -18,8 +18,8 @@ import (
 )
 
 func nodeLevel() *level {
-	return withPcs(&level{name: "node", help: "States and attributes of nodes.", commands: []*row{
-		{name: "list", help: "list the nodes with their states", run: (*Shell).cmdNodeList},
+	return withPcs(&level{name: "node", switches: true, help: "States and attributes of nodes.", commands: []*row{
+		{name: "list", json: true, help: "list the nodes with their states", run: (*Shell).cmdNodeList},
 		{name: "show", aliases: []string{"print"}, args: "[NODE]", example: "crm node show alpha", help: "show nodes with their attributes", run: (*Shell).cmdNodeShow, complete: completeNodes},
 		{name: "status", old: true, args: "[NODE]", example: "crm node status alpha", help: "show nodes with their attributes", run: (*Shell).cmdNodeStatus, complete: completeNodes},
 		{name: "standby", args: "[NODE ...] [forever|reboot]", example: "crm node standby alpha", help: "move resources away from a node", run: (*Shell).cmdStandby, complete: completeNodes},
@@ -38,6 +38,7 @@ func nodeLevel() *level {
 		{name: "clearstate", args: "NODE", example: "crm node clearstate alpha", help: "vouch that a node is down, in place of fencing", run: (*Shell).cmdClearstate, complete: completeNodes},
 		{name: "fence", args: "NODE [--off|--reboot] [--nowait]", example: "crm node fence alpha --off", help: "have the cluster fence a node, and wait for it", run: (*Shell).cmdFence, complete: completeNodes},
 		{name: "delete", args: "NODE", example: "crm node delete gamma", help: "remove a node from the cluster for good", run: (*Shell).cmdNodeDelete, complete: completeNodes},
+		elsewhere("offline", "a node is emptied, or stopped", `"crm node standby NODE" moves its services away, "crm cluster stop NODE" ends its daemon, too`),
 		{name: "server", args: "[NODE ...]", example: "crm node server alpha", help: "print the names of nodes", run: (*Shell).cmdServer, complete: completeNodes},
 	}})
 }
@@ -376,6 +377,13 @@ func (s *Shell) cmdNodeList(c *call) error {
 	cluster, _, err := s.clusterView(c.ctx)
 	if err != nil {
 		return err
+	}
+	if c.json {
+		views := []listedNode{}
+		for _, n := range cluster.Nodes {
+			views = append(views, listedNode{Name: n.Name, ID: n.ID, Online: n.Online, State: status.NodeState(n)})
+		}
+		return s.printJSON(views)
 	}
 	for _, n := range cluster.Nodes {
 		s.showNode(n)

@@ -51,6 +51,17 @@ type (
 		Problems []string   `json:"problems"`
 		Node     *api.Local `json:"node"`
 	}
+	placeView struct {
+		Resource string   `json:"resource"`
+		Nodes    []string `json:"nodes"` // on which it is active
+		Promoted []string `json:"promoted"`
+	}
+	listedNode struct {
+		Name   string `json:"name"`
+		ID     string `json:"id"`
+		Online bool   `json:"online"`
+		State  string `json:"state"` // in the words of crm status
+	}
 	tokenView struct {
 		ID      string    `json:"id,omitempty"`
 		Token   string    `json:"token,omitempty"` // told once, when it is made

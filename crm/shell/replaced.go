@@ -30,13 +30,9 @@ func corosyncLevel() *level {
 	return l
 }
 
-// replacedCluster are commands of the level cluster that ssh or a configuration tool does better, or that need none.
+// replacedCluster are commands of the level cluster that have no use here.
 func replacedCluster() []*row {
-	const own = "crm does not log in on other nodes"
 	return []*row{
-		elsewhere("run", own, "use ssh or your configuration management"),
-		elsewhere("copy", own, "the configuration is the same on every node by itself; copy other files with your configuration management"),
-		elsewhere("diff", own, "the configuration is the same on every node by itself; compare other files with your configuration management"),
 		elsewhere("geo-init", "there is no booth", "\"crm site ticket grant TICKET\" moves a ticket by hand"),
 		elsewhere("geo-join", "there is no booth", "\"crm site ticket grant TICKET\" moves a ticket by hand"),
 		elsewhere("geo-init-arbitrator", "there is no booth", "\"crm site ticket grant TICKET\" moves a ticket by hand"),

@@ -23,8 +23,8 @@ import (
 )
 
 func resourceLevel() *level {
-	l := &level{name: "resource", help: "Start, stop, move and clean up resources.", commands: []*row{
-		{name: "status", aliases: []string{"show", "list", "st"}, args: "[RESOURCE ...]", example: "crm resource status web", help: "show all resources, or the nodes that run the named ones", run: (*Shell).cmdResourceStatus},
+	l := &level{name: "resource", switches: true, help: "Start, stop, move and clean up resources.", commands: []*row{
+		{name: "status", json: true, aliases: []string{"show", "list", "st"}, args: "[RESOURCE ...]", example: "crm resource status web", help: "show all resources, or the nodes that run the named ones", run: (*Shell).cmdResourceStatus},
 		{name: "start", args: "RESOURCE ...", example: "crm resource start web", help: "let resources run", run: (*Shell).cmdTargetRole},
 		{name: "stop", args: "RESOURCE ...", example: "crm resource stop web", help: "stop resources", run: (*Shell).cmdTargetRole},
 		{name: "restart", args: "RESOURCE ...", example: "crm resource restart web", help: "stop resources, wait, and start them", run: (*Shell).cmdResourceRestart},
@@ -41,7 +41,7 @@ func resourceLevel() *level {
 		{name: "maintenance", args: "RESOURCE [on|off|true|false]", example: "crm resource maintenance web on", help: "leave a resource as it is, unwatched", run: (*Shell).cmdResourceMaintenance},
 		{name: "constraints", args: "RESOURCE", example: "crm resource constraints web", help: "list the constraints that touch a resource", run: (*Shell).cmdConstraints},
 		{name: "operations", args: "[RESOURCE] [NODE]", example: "crm resource operations web alpha", help: "list recorded operations", run: (*Shell).cmdOperations},
-		{name: "locate", args: "RESOURCE ...", example: "crm resource locate web", help: "print the nodes that run resources", run: (*Shell).cmdLocate},
+		{name: "locate", json: true, args: "RESOURCE ...", example: "crm resource locate web", help: "print the nodes that run resources", run: (*Shell).cmdLocate},
 		{name: "param", args: "RESOURCE set NAME VALUE | show NAME | delete NAME", example: "crm resource param vip set ip 10.0.0.9", help: "one parameter of a resource", run: (*Shell).cmdResourceAttribute},
 		{name: "meta", args: "RESOURCE set NAME VALUE | show NAME | delete NAME", example: "crm resource meta web set resource-stickiness 100", help: "one meta-attribute of a resource", run: (*Shell).cmdResourceAttribute},
 		{name: "utilization", args: "RESOURCE set NAME VALUE | show NAME | delete NAME", example: "crm resource utilization vm set memory 2048", help: "what a resource needs of a node", run: (*Shell).cmdResourceAttribute},
@@ -818,10 +818,17 @@ func (s *Shell) cmdConstraints(c *call) error {
 		return err
 	}
 	touching := make(map[string]bool)
-	for _, ref := range cib.References(&snap.Doc.Config, c.args[0]) {
-		if ref.Kind == cib.KindConstraint {
-			touching[ref.ID] = true
+	for id := c.args[0]; ; { // what binds its group or clone binds it
+		for _, ref := range cib.References(&snap.Doc.Config, id) {
+			if ref.Kind == cib.KindConstraint {
+				touching[ref.ID] = true
+			}
 		}
+		_, parent, _ := cibcrm.Find(&snap.Doc.Config, id)
+		if parent == nil {
+			break
+		}
+		id = parent.ID
 	}
 	for _, it := range cibcrm.Items(&snap.Doc.Config, cibcrm.PrintOptions{}) {
 		if touching[it.ID] {
@@ -891,18 +898,32 @@ func (s *Shell) locate(c *call, stopped io.Writer) error {
 	if err != nil {
 		return err
 	}
-	for _, id := range c.args {
+	ids, views := c.args, []placeView{}
+	if len(ids) == 0 {
+		cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+			if r.Kind != cib.Template {
+				ids = append(ids, r.ID)
+			}
+		})
+	}
+	for _, id := range ids {
 		if !slices.ContainsFunc(cluster.All, func(r *model.Resource) bool { return r.ID == id }) { // an instance such as web:0
 			if _, err := mustFind(doc, id); err != nil {
 				return err
 			}
 		}
 		nodes := activeNodes(cluster, id)
+		promoted := make(map[string]bool)
+		eachActive(cluster, id, func(r *model.Resource, node string) { promoted[node] = promoted[node] || r.Role == model.RolePromoted })
+		if c.json {
+			v := placeView{Resource: id, Nodes: append([]string{}, nodes...)}
+			v.Promoted = slices.DeleteFunc(slices.Clone(v.Nodes), func(n string) bool { return !promoted[n] })
+			views = append(views, v)
+			continue
+		}
 		if len(nodes) == 0 {
 			fmt.Fprintf(stopped, "resource %s is NOT running\n", id)
 		}
-		promoted := make(map[string]bool)
-		eachActive(cluster, id, func(r *model.Resource, node string) { promoted[node] = promoted[node] || r.Role == model.RolePromoted })
 		for _, n := range nodes {
 			role := ""
 			if promoted[n] {
@@ -911,11 +932,14 @@ func (s *Shell) locate(c *call, stopped io.Writer) error {
 			s.printf("resource %s is running on: %s%s\n", id, n, role)
 		}
 	}
+	if c.json {
+		return s.printJSON(views)
+	}
 	return nil
 }
 
 func (s *Shell) cmdResourceStatus(c *call) error {
-	if len(c.args) > 0 {
+	if len(c.args) > 0 || c.json {
 		return s.locate(c, s.err)
 	}
 	doc, _, leader, err := s.statusDocument(c.ctx)

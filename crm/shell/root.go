@@ -34,7 +34,7 @@ func root() *level {
 		{name: "apply", args: "[--yes] [--plan ID] [-m WHY] FILE|FOLDER|PLAN.json", example: "crm apply -m 'more memory' site-plan.json",
 			help: "make the configuration what a file (TOML, CIB as XML, or crm statements) says, or carry out a saved plan that still holds", run: (*Shell).cmdApply},
 		{name: "export", args: "[toml|xml|crm] [--for 2.1|3] [FILE]", example: "crm export xml --for 2.1 cib.xml", help: "write the configuration in the named form, or that which the name of FILE ends in; with --for as that release of Pacemaker takes it, with what was translated", run: (*Shell).cmdExport},
-		{name: "import", args: "FILE", example: "crm import cib.xml", help: "take over a CIB of Pacemaker, with a report of what was translated", run: (*Shell).cmdImport},
+		{name: "import", switches: true, args: "[--yes] FILE", example: "crm import cib.xml", help: "take over a CIB of Pacemaker, with a report of what was translated", run: (*Shell).cmdImport},
 		{name: "diff", json: true, args: "[REVISION [REVISION] | FILE]", example: "crm diff 120", help: "list what changed: with the newest revision, since a revision, between two, or what a file would change", run: (*Shell).cmdDiffRevisions},
 		{name: "revisions", json: true, args: "[NUMBER]", example: "crm revisions 10", help: "list the newest changes of the configuration: who, when, why", run: (*Shell).cmdRevisions},
 		{name: "rollback", args: "REVISION [--yes] [--plan ID] [-m WHY]", example: "crm rollback 120", help: "make the configuration what it was in an older revision, as a new one", run: (*Shell).cmdRollback},

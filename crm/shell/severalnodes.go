@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/api/editor"
 )
 
 // severalNodes runs "crm cluster VERB" on the nodes that the arguments name, "--all" for each member. Others are reached by ssh, as in the
@@ -44,32 +44,15 @@ func (s *Shell) severalNodes(c *call, verb string, own func(*call) error) (done 
 			return true, fmt.Errorf("the daemon of this node does not answer: %w", err)
 		}
 	}
-	st, err := cl.State(c.ctx, true)
-	if err != nil {
-		return true, explain(err)
-	}
-	local, err := cl.Local(c.ctx)
-	if err != nil {
-		return true, explain(err)
-	}
-	var members, others []string
-	for i := range st.Members {
-		if !st.Members[i].Removed {
-			members = append(members, st.Members[i].Name)
-		}
-	}
-	names := c.args
+	named := c.args
 	if all {
-		names = members
+		named = nil
 	}
-	for _, name := range names {
-		if !slices.Contains(members, name) {
-			return true, fmt.Errorf("no node is called %q: nothing was done", name)
-		}
-		if name != local.Node {
-			others = append(others, name)
-		}
+	names, this, err := s.members(c.ctx, named)
+	if err != nil {
+		return true, err
 	}
+	others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == this })
 	errs := make([]error, len(others)+1)
 	var group sync.WaitGroup
 	for i, name := range others {
@@ -81,21 +64,38 @@ func (s *Shell) severalNodes(c *call, verb string, own func(*call) error) (done 
 		}
 		group.Go(func() { errs[i] = remote(c.ctx, name, "crm cluster "+verb) })
 	}
-	if slices.Contains(names, local.Node) {
+	if slices.Contains(names, this) {
 		errs[len(others)] = own(&here)
 	}
 	group.Wait()
-	return true, errors.Join(errs...)
+	return true, listErrors(errs)
 }
 
-// remote runs a command on another node, without questions.
-func remote(ctx context.Context, node, command string) error {
-	out, err := exec.CommandContext(ctx, "ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "--", node, command).CombinedOutput()
-	if errors.Is(err, exec.ErrNotFound) {
-		return hint(errors.New("this machine has no ssh to reach other nodes with"), "run \"%s\" on %s", command, node)
-	}
+// members returns the named members, or all where none is named, and the name of this one. It needs no quorum.
+func (s *Shell) members(ctx context.Context, named []string) (names []string, this string, err error) {
+	cl, local, err := s.local(ctx)
 	if err != nil {
-		return fmt.Errorf("node %s: %w: %s", node, err, strings.TrimSpace(string(out)))
+		return nil, "", err
 	}
-	return nil
+	st, err := cl.State(ctx, true)
+	if err != nil {
+		return nil, "", explain(err)
+	}
+	for i := range st.Members {
+		if !st.Members[i].Removed {
+			names = append(names, st.Members[i].Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil, "", explain(editor.ErrNoCluster)
+	}
+	for _, name := range named {
+		if !slices.Contains(names, name) {
+			return nil, "", fmt.Errorf("no node is called %q: nothing was done", name)
+		}
+	}
+	if len(named) > 0 {
+		names = slices.Clone(named)
+	}
+	return names, local.Node, nil
 }

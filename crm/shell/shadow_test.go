@@ -169,7 +169,7 @@ func TestReplaced(t *testing.T) {
 	t.Parallel()
 	o := newOffline(t)
 	for _, test := range []struct{ args, want string }{
-		{"corosync show", "crm export toml"}, {"corosync add-node x", "crm cluster token create"}, {"cluster run ls", "use ssh"},
+		{"corosync show", "crm export toml"}, {"corosync add-node x", "crm cluster token create"}, {"node offline n1", "crm node standby"},
 		{"cluster geo-init", "site ticket"}, {"resource secret d1 unstash p", "has no parameter p"}, {"resource secret g set p v", "only primitives"},
 		{"cluster rename a/b", "cannot be a name"},
 	} {

@@ -77,6 +77,7 @@ type options struct {
 	socket  string
 	host    string
 	display string
+	output  string
 	editor  string
 	shadow  string
 }
@@ -135,6 +136,7 @@ const usage = `usage: crm [-f FILE] [-F] [-w] [-n] [-y] [-m TEXT] [-c SHADOW] [-
   -n, --no          answer "no" to questions        -y, --yes   answer "yes"
   -m TEXT           why: goes into the record of the change
   -c, --cib NAME    work on a shadow copy ("crm cib new NAME" makes one)
+  --output json     answer for a program, where the command can
   --socket PATH     API socket of the node (default: QUORATE_SOCKET, or run/api.sock below QUORATE_ROOT)
   --host HOST[:PORT]  a node of another cluster or machine, with the certificate that "crm access issue" made there
                     (in QUORATE_ACCESS, or ~/.config/quorate/access.pem)
@@ -190,6 +192,8 @@ func (s *Shell) flags(args []string) (rest []string, code int, stop bool) {
 			s.opts.file, ok = get()
 		case a == "-m" || name == "--message":
 			s.opts.message, ok = get()
+		case name == "--output":
+			s.opts.output, ok = get()
 		case name == "--socket":
 			s.opts.socket, ok = get()
 		case name == "--host":
@@ -252,6 +256,14 @@ func (e *errorList) Error() string {
 		list[i] = x.Error()
 	}
 	return strings.Join(list, "; ")
+}
+
+// listErrors joins those that are not nil, so that each is shown with its own hint; nil = there is none.
+func listErrors(errs []error) error {
+	if errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil }); len(errs) > 0 {
+		return &errorList{errs}
+	}
+	return nil
 }
 
 // Unwrap returns the errors.
@@ -451,13 +463,7 @@ func (s *Shell) dispatch(ctx context.Context, words []string, text string) error
 		if i > 0 {
 			text = "" // words of levels stand in front
 		}
-		this := &call{ctx: ctx, cmd: c, args: rest, text: text}
-		if c.json {
-			err = this.takeOutput()
-		}
-		if err == nil {
-			err = c.run(s, this)
-		}
+		err = s.run(l, &call{ctx: ctx, cmd: c, args: rest, text: text})
 		if len(s.levels) > 0 && !c.moves {
 			// The work area of a level that was visited for one command is closed with it.
 			visited := s.levels[len(s.levels)-1]

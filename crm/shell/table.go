@@ -28,6 +28,7 @@ type row struct {
 	complete func(s *Shell, words []string) []string
 	raw      bool // takes the line as it was typed
 	json     bool // answers "--output json", too
+	switches bool // takes those of crm behind it, too: see takeSwitches
 	moves    bool // changes the level itself
 	old      bool // an old name: works, is not offered
 	session  bool // what it sets lasts as long as the session
@@ -62,6 +63,7 @@ type level struct {
 	name     string
 	help     string
 	commands []*row
+	switches bool                                // as that of a row, for all that are not raw
 	leave    func(context.Context, *Shell) error // when it is left
 }
 
@@ -155,7 +157,7 @@ var harmful = []string{"stop", "restart", "delete", "remove", "erase", "fence", 
 
 // misleads reports whether a command must not be offered for a word that is none: it does the opposite, or harm.
 func misleads(word, command string) bool {
-	for _, not := range []string{"un", "dis", "de", "no", "not-", "non"} {
+	for _, not := range []string{"un", "dis", "de", "no", "not-", "non", "off"} {
 		if strings.HasPrefix(word, not) != strings.HasPrefix(command, not) {
 			return true
 		}
