@@ -317,7 +317,11 @@ func (k *checker) nodes() {
 				k.error(n.Pos, where, "", "link %s is given twice", l.Link)
 			}
 			if at := slices.IndexFunc(k.c.Cluster.Links, func(x LinkSettings) bool { return x.Name == l.Link }); at >= 0 {
-				disabled = disabled && k.c.Cluster.Links[at].Disabled
+				link := k.c.Cluster.Links[at]
+				disabled = disabled && !link.Joins()
+				if !slices.Contains([]string{"", LinkCluster, LinkHeartbeat, LinkAPI}, link.Purpose) {
+					k.error(n.Pos, where, "use cluster, heartbeat or api", "link %s has the unknown purpose %q", l.Link, link.Purpose)
+				}
 			} else {
 				disabled = false
 				// Links need no description of their own; only what looks like a slip is named.
@@ -331,7 +335,9 @@ func (k *checker) nodes() {
 			}
 			links[l.Link] = true
 		}
-		if disabled {
+		if disabled && slices.ContainsFunc(n.Links, func(l NodeLink) bool { return !k.c.Cluster.Link(l.Link).Disabled }) {
+			k.error(n.Pos, where, "give it one with the purpose cluster", "the node has links only for the API, so that no other can reach it")
+		} else if disabled {
 			k.error(n.Pos, where, "enable one of them", "all links of the node are disabled, so that no other can reach it")
 		}
 	}

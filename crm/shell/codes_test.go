@@ -52,7 +52,7 @@ func TestErrorCodes(t *testing.T) {
 	}
 	var b strings.Builder
 	b.WriteString("# Errors of crm\n\nMade from the table in `crm/shell/codes.go`; `go test ./crm/shell -run ErrorCodes -rewrite` renews it. " +
-		"An error that has a hint names its code behind it, and `crm help CODE` says what is here. Codes stay as they are.\n\n| code | what it means | what to do |\n|---|---|---|\n")
+		"Each error names its code in the hint below it, and `crm help CODE` says what is here. Codes stay as they are.\n\n| code | what it means | what to do |\n|---|---|---|\n")
 	seen := map[string]bool{}
 	for _, c := range errorCodes {
 		if seen[c.name] || topics[c.name] != "" || root().has(c.name) {
@@ -97,6 +97,10 @@ func TestErrorCodes(t *testing.T) {
 	}
 	if o.must("help", "CRM_EX_NOSUCH") != o.must("help", "105") {
 		t.Error("the name of an exit code is explained otherwise than its number")
+	}
+	for code, line := range map[string]string{"not-found": "resource stop nothing", "bad-usage": "resource stop", "bad-text": "configure order x", "bad-file": "lint /nowhere.toml"} {
+		o.refusedOffline("crm help "+code, strings.Fields(line)...)
+		o.must("help", code)
 	}
 	o.refusedOffline("(crm help no-command)", "frobnicate")
 	o.refusedOffline("(crm help no-command)", "node", "set", "a", "b", "c")

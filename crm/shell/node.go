@@ -56,7 +56,7 @@ func findNode(doc *cib.Document, name string) (*cib.Node, error) {
 }
 
 func noNode(name string, names []string) error {
-	return fmt.Errorf("node %s is not in the cluster; there are %s", name, strings.Join(names, ", "))
+	return notFound("node %s is not in the cluster; there are %s", name, strings.Join(names, ", "))
 }
 
 // thisNode is the node that a command without a name means.

@@ -93,7 +93,7 @@ func mustFind(doc *cib.Document, id string) (*cib.Resource, error) {
 	if near := cib.Nearest(id, names); near != "" {
 		text += fmt.Sprintf("; did you mean %q?", near)
 	}
-	return nil, errors.New(text)
+	return nil, notFound("%s", text)
 }
 
 // recorded reports whether a node has a history or fail counts of a resource. Some have that are not in the configuration: a resource that

@@ -29,6 +29,7 @@ func root() *level {
 		{name: "assist", help: "level: make a template of resources, or loosely keep them together", level: assistLevel},
 		{name: "corosync", help: "level: what stands in place of corosync", level: corosyncLevel},
 		{name: "verify", json: true, args: "[scores]", example: "crm verify", help: "check the configuration in use", run: (*Shell).cmdVerify},
+		lintRow(),
 		{name: "timing", json: true, example: "crm timing", help: "say how long the services of a lost node are down at worst, and why; settings that contradict each other are an error", run: (*Shell).cmdTiming},
 		{name: "plan", json: true, args: "FILE|FOLDER [-o PLAN.json]", example: "crm plan site.toml -o site-plan.json", help: "show what applying a file would change, move and interrupt", run: (*Shell).cmdPlan},
 		{name: "apply", args: "[--yes] [--plan ID] [-m WHY] FILE|FOLDER|PLAN.json", example: "crm apply -m 'more memory' site-plan.json",

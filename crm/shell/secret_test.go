@@ -3,6 +3,7 @@ package shell
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -41,6 +42,17 @@ func TestSealSecret(t *testing.T) {
 		if v, err := keys[part.Node].Open("db", part.Data); err != nil || string(v) != "hunter2" {
 			t.Errorf("%s opens %q, %v", part.Node, v, err)
 		}
+	}
+}
+
+// A node that says nothing of a reference is not taken to have it.
+func TestSecretCheck(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t)
+	c.must("-F", "configure", "primitive", "db", "ocf:test:Dummy", "params", "a=ref:consul:db", "b=ref:consul:gone", "c=ref:consul:new")
+	code, out, _ := c.crm("secret", "check")
+	if !regexp.MustCompile(`(?s)db +n1 +ok.*gone +n1 +no such secret.*new +n1.* did not answer`).MatchString(out) || code != 1 {
+		t.Errorf("exit %d:\n%s", code, out)
 	}
 }
 

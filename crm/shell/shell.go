@@ -215,16 +215,24 @@ func (s *Shell) flags(args []string) (rest []string, code int, stop bool) {
 
 // fail reports an error that was not reported yet.
 func (s *Shell) fail(err error) {
+	if !s.printError(err) {
+		fmt.Fprintf(s.err, "Hint: crm help %s\n", causeOf(err))
+	}
+}
+
+// printError prints an error, or each of a list, and reports whether a hint has named a code.
+func (s *Shell) printError(err error) (named bool) {
 	var many *errorList
 	if errors.As(err, &many) {
 		for _, e := range many.errs {
-			s.fail(e)
+			named = s.printError(e) || named
 		}
 		var h *hinted
-		if errors.As(err, &h) && h.err == error(many) {
+		if errors.As(err, &h) && h.err == error(many) && h.hint != "" {
 			fmt.Fprint(s.err, h.line())
+			return true
 		}
-		return
+		return named
 	}
 	where := ""
 	if s.line > 0 && s.file != "" {
@@ -234,7 +242,9 @@ func (s *Shell) fail(err error) {
 	var h *hinted
 	if errors.As(err, &h) && h.hint != "" {
 		fmt.Fprint(s.err, h.line())
+		return true
 	}
+	return false
 }
 
 func (s *Shell) warn(format string, args ...any) {
