@@ -87,6 +87,8 @@ type loop struct {
 	quorumSince time.Time   // and since when it says so
 	hasQuorum   atomic.Bool // quorate, for others
 
+	attributes convoy
+
 	mu    sync.Mutex // guards what follows
 	state *command.State
 	role  replica.Role
@@ -422,6 +424,9 @@ func (l *loop) Wait(ctx context.Context, after uint64) (*command.State, error) {
 
 // Propose has an entry applied on this node.
 func (l *loop) Propose(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
+	if e.Kind == command.KindAttributes {
+		defer l.attributes.join()()
+	}
 	r, err := l.request(ctx, func() (replica.RequestID, error) { return l.n.Propose(l.now(), time.Now(), e) })
 	if err != nil {
 		return 0, command.Outcome{}, err
