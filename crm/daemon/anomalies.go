@@ -98,8 +98,15 @@ func failedLast(st *cib.NodeState, e *api.Event) bool {
 	if st == nil || slices.Contains([]agents.ExitCode{agents.RCRunningPromoted, agents.RCDegraded, agents.RCDegradedPromoted}, agents.ExitCode(*e.RC)) {
 		return false
 	}
-	at := slices.IndexFunc(st.History, func(h cib.ResourceHistory) bool { return h.ID == e.Resource })
-	return at >= 0 && slices.ContainsFunc(st.History[at].Operations, func(o cib.HistoryOp) bool { return o.Operation == e.Task && o.Interval > 0 && o.RC == *e.RC })
+	// Most such results are of probes, thousands at a time. A failure has a count, which is found sooner than the history.
+	prefix := "fail-count-" + e.Resource + "#"
+	if !slices.ContainsFunc(st.Attributes, func(set cib.AttributeSet) bool {
+		return slices.ContainsFunc(set.Pairs, func(p cib.NVPair) bool { return strings.HasPrefix(p.Name, prefix) })
+	}) {
+		return false
+	}
+	h := st.Resource(e.Resource)
+	return h != nil && slices.ContainsFunc(h.Operations, func(o cib.HistoryOp) bool { return o.Operation == e.Task && o.Interval > 0 && o.RC == *e.RC })
 }
 
 // Run counts dropped packets and tells the cluster of alarms until ctx ends.
