@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"syscall"
 
 	"golang.org/x/term"
@@ -30,6 +31,8 @@ func main() {
 		}
 		return
 	}
+	// A command keeps most of what it reads until it ends, so that early collections find little.
+	debug.SetGCPercent(300)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	code := shell.Run(ctx, shell.Config{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
