@@ -43,6 +43,15 @@ type ledger struct {
 	rows  map[string]*row
 }
 
+// givenUp reports whether the log on this machine has another one as lost. What is under way there ends by its fencing, and nothing waits for it.
+func (m *machine) givenUp(other string) bool {
+	if m.proc == nil {
+		return false
+	}
+	member := m.proc.n.State().Member(other)
+	return member == nil || !member.Online
+}
+
 // row is the ledger of one exclusive resource.
 type row struct {
 	active map[string]bool // by machine: between the acceptance of a start and its end
@@ -276,7 +285,7 @@ func (m *machine) run(p *process, req agents.Request) {
 		}
 		parts := splitID(req.ID)
 		alone := parts != nil && parts.own()
-		if from := m.arriving(req.Resource); from != "" && !alone {
+		if from := m.arriving(req.Resource); from != "" && !alone && !m.givenUp(from) {
 			w.violate("I11", "%s stops on %s while it arrives there, or from there, on %s", req.Resource, m.name, from)
 		}
 		if !alone {

@@ -175,7 +175,7 @@ func (n *network) raft(from *process, m *raftpb.Message) bool {
 	if to == nil {
 		return false
 	}
-	if from.m.mute || to.mute {
+	if from.m.mute || to.mute || from.m.refused || to.refused {
 		return true
 	}
 	for l := range membership.LinkID(links) {
