@@ -206,9 +206,11 @@ func (w *writer) leaf(name string, pairs ...string) {
 func escape(b *bytes.Buffer, value string) {
 	from := 0
 	for i := 0; i < len(value); i++ {
-		var with string
 		c := value[i]
-		size := 1
+		if c > '>' && c < utf8.RuneSelf || c > '&' && c < '<' {
+			continue // letters and digits, most of all there is
+		}
+		var with string
 		switch {
 		case c == '&':
 			with = "&amp;"
@@ -238,7 +240,7 @@ func escape(b *bytes.Buffer, value string) {
 		}
 		b.WriteString(value[from:i])
 		b.WriteString(with)
-		from = i + size
+		from = i + 1
 	}
 	b.WriteString(value[from:])
 }
