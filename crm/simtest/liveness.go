@@ -35,7 +35,7 @@ func (n *network) clear(a, b *machine) bool {
 	return true
 }
 
-// liveness checks I19. It is called once a second, so that it has seen every core that lasts for longer.
+// liveness checks I19. It is called once a second, and at each cut, which may be shorter.
 func (c *checker) liveness() {
 	w := c.w
 	best, lives := c.largestCore()

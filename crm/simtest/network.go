@@ -118,6 +118,7 @@ func (n *network) connected(a, b membership.NodeID) bool {
 // block adds (1) or takes away (-1) a cut of one direction; streams see it.
 func (n *network) block(from, to membership.NodeID, l membership.LinkID, by int) {
 	n.path(from, to, l).cut += by
+	n.w.checks.liveness()
 	n.watch(from, to, l)
 }
 
