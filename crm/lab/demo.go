@@ -207,6 +207,26 @@ func (d *demo) root(node string) string { return filepath.Join(d.base, node) }
 
 func (d *demo) start(node string) error { return d.startWith(node, d.cfg.Bin) }
 
+// enter starts the daemon of a node with the programs in bin. The node called first founds the cluster; any other joins it.
+func (d *demo) enter(ctx context.Context, bin, cluster, first, node, address string) error {
+	if err := d.startWith(node, bin); err != nil {
+		return err
+	}
+	if err := d.wait(ctx, demoStart, "the daemon of "+node, func() error { _, err := d.crm(node, "cluster", "status"); return err }); err != nil {
+		return err
+	}
+	args := []string{"cluster", "init", "--name", cluster}
+	if node != first {
+		token, err := d.crm(first, "cluster", "token", "create", node)
+		if err != nil {
+			return err
+		}
+		args = []string{"cluster", "join", strings.TrimSpace(token)}
+	}
+	_, err := d.crm(node, append(args, "--node", node, "--link", "lo="+address)...)
+	return err
+}
+
 // startWith starts the daemon of a node, with the programs in bin.
 func (d *demo) startWith(node, bin string) error {
 	root := d.root(node)

@@ -36,6 +36,7 @@ var parts = []part{
 	{"scale-1000", 0, scaleInterval, false, scale(1000, 3, nil)},
 	{"scale-2000", 0, scaleInterval, false, scale(2000, 6, loseThird)},
 	{"scale-5000", 0, scaleInterval, false, scale(5000, 15, oneMore)},
+	{"scale-live", 0, scaleInterval, false, liveCrowds},
 	{"scale-nodes", 0, scaleInterval, false, crowds},
 }
 

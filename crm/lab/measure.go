@@ -174,9 +174,7 @@ func withBench(ctx context.Context, cfg *MeasureConfig, n int, interval string, 
 	if b.sys = ours(c); cfg.Peer {
 		b.sys = newPeer(c, cfg.Profile, n, interval, grouped)
 	}
-	err = errors.Join(os.MkdirAll(filepath.Join(dir, "agents", "ocf", "quorate"), 0o755), install(filepath.Join(cfg.Bin, "crm"), filepath.Join(dir, "crm")),
-		os.MkdirAll(filepath.Join(dir, "missed"), 0o755),
-		os.WriteFile(filepath.Join(dir, "agents", "ocf", "quorate", "Stamp"), []byte(stampAgent), 0o755))
+	err = errors.Join(install(filepath.Join(cfg.Bin, "crm"), filepath.Join(dir, "crm")), stampFiles(dir, stampAgent))
 	for _, m := range c.nodes {
 		err = errors.Join(err, os.MkdirAll(filepath.Join(dir, "stamps", m.name), 0o755))
 	}
@@ -192,6 +190,12 @@ func withBench(ctx context.Context, cfg *MeasureConfig, n int, interval string, 
 		return fmt.Errorf("%w (kept in %s)", err, dir)
 	}
 	return os.RemoveAll(dir)
+}
+
+// stampFiles puts the light agent, and the folder for its failed monitors, into the folder of a cluster.
+func stampFiles(dir, agent string) error {
+	provider := filepath.Join(dir, "agents", "ocf", "quorate")
+	return errors.Join(os.MkdirAll(provider, 0o755), os.MkdirAll(filepath.Join(dir, "missed"), 0o755), os.WriteFile(filepath.Join(provider, "Stamp"), []byte(agent), 0o755))
 }
 
 // install copies a program. The kernel maps the pages of a file that was written from its beginning to its end, as an
@@ -579,23 +583,27 @@ func (b *bench) memory(m *machine) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	var kb float64
+	var sum float64
 	for _, pid := range h.daemon(false) {
-		data, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		n, err := megabytes(pid, "VmRSS")
 		if err != nil {
 			return 0, err
 		}
-		for line := range strings.Lines(string(data)) {
-			if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
-				n, err := strconv.ParseFloat(strings.Fields(rest)[0], 64)
-				if err != nil {
-					return 0, err
-				}
-				kb += n
-			}
-		}
+		sum += n
 	}
-	return kb / 1024, nil
+	return sum, nil
+}
+
+// megabytes reads a size from the status of a process, where it stands in kB.
+func megabytes(pid int, field string) (float64, error) {
+	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, rest, found := strings.Cut(string(data), "\n"+field+":")
+	if !found {
+		return 0, err // a process that has ended has no sizes
+	}
+	var kb float64
+	_, err = fmt.Sscan(rest, &kb)
+	return kb / 1024, err
 }
 
 // cpu is the share of a core that the daemon's processes take, without and with the agents that they ran.
@@ -604,8 +612,13 @@ func (b *bench) cpu(m *machine, over time.Duration) (ours, all float64, err erro
 	if err != nil {
 		return 0, 0, err
 	}
+	return coreShare(h.daemon(false), over)
+}
+
+// coreShare is the share of a core in percent that processes take, without and with their children.
+func coreShare(pids []int, over time.Duration) (ours, all float64, err error) {
 	read := func() (own, children time.Duration, err error) {
-		for _, pid := range h.daemon(false) {
+		for _, pid := range pids {
 			mine, waited, err := processorTime(pid)
 			if err != nil {
 				return 0, 0, err

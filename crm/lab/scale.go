@@ -164,7 +164,7 @@ func loseThird(r *report, b *bench) {
 			}
 			time.Sleep(10 * time.Millisecond)
 		}
-		last, err := b.elsewhere(names, victim, time.Minute)
+		last, err := b.elsewhere(names, nil, time.Minute) // the node may be back in time to get some
 		if err != nil {
 			return 0, err
 		}

@@ -119,23 +119,9 @@ func (u *upgrade) run(ctx context.Context) error {
 
 // found makes a cluster of three nodes of the release.
 func (u *upgrade) found(ctx context.Context) error {
-	for i, n := range demoNodes {
-		if err := u.startWith(n.name, u.released); err != nil {
+	for _, n := range demoNodes {
+		if err := u.enter(ctx, u.released, "upgrade", "alpha", n.name, n.address); err != nil {
 			return err
-		}
-		if err := u.wait(ctx, demoStart, "the daemon of "+n.name, func() error { _, err := u.crm(n.name, "cluster", "status"); return err }); err != nil {
-			return err
-		}
-		args := []string{"cluster", "init", "--name", "upgrade"}
-		if i > 0 {
-			token, err := u.crm("alpha", "cluster", "token", "create", n.name)
-			if err != nil {
-				return err
-			}
-			args = []string{"cluster", "join", strings.TrimSpace(token)}
-		}
-		if out, err := u.crm(n.name, append(args, "--node", n.name, "--link", "lo="+n.address)...); err != nil {
-			return fmt.Errorf("%w: %s", err, out)
 		}
 	}
 	return nil
