@@ -229,15 +229,13 @@ func (w *whatIf) resource(words []string) error {
 		if err != nil {
 			return err
 		}
-		k := cib.Constraint{Kind: cib.Location, Resource: r.ID, Node: n.Name, ID: "cli-prefer-" + r.ID, Score: "INFINITY", Role: "Started"}
 		if words[1] == "ban" {
-			k.ID, k.Score = "cli-ban-"+r.ID+"-on-"+n.Name, "-INFINITY"
+			cib.Ban(&doc.Config, r.ID, n.Name)
+		} else {
+			cib.Move(&doc.Config, r.ID, n.Name)
 		}
-		doc.Config.Constraints = append(slices.DeleteFunc(doc.Config.Constraints, func(x cib.Constraint) bool { return x.ID == k.ID }), k)
 	case "clear":
-		doc.Config.Constraints = slices.DeleteFunc(doc.Config.Constraints, func(x cib.Constraint) bool {
-			return x.ID == "cli-prefer-"+r.ID || x.Resource == r.ID && strings.HasPrefix(x.ID, "cli-ban-"+r.ID+"-on-")
-		})
+		cib.ClearMoves(&doc.Config, r.ID)
 	case "failed":
 		w.in.Document = before
 		var n *model.Node
