@@ -20,10 +20,14 @@ const (
 	EventTicket    = "ticket"    // a ticket was granted, revoked, or put in or out of standby
 	EventLink      = "link"      // a link from one node to another died, or is up again; from version 2 on
 	EventClient    = "client"    // a client signed on or off; from version 2 on
+
+	EventResource   = "resource"   // a resource has another state on a node
+	EventTransition = "transition" // the cluster begins to carry out a decision
+	EventMode       = "mode"       // a node went in or out of standby or maintenance
 )
 
 // EventKinds lists the kinds that a client can ask for.
-var EventKinds = []string{EventNode, EventOperation, EventAction, EventFencing, EventConfig, EventTicket, EventLink, EventClient}
+var EventKinds = []string{EventNode, EventOperation, EventAction, EventFencing, EventConfig, EventTicket, EventLink, EventClient, EventResource, EventTransition, EventMode}
 
 // Event is something that happened to the cluster. Each entry of the log has its events, in an order that is the same on all nodes.
 type Event struct {
@@ -34,6 +38,13 @@ type Event struct {
 	Task     string `json:"task,omitempty"`
 	RC       *int   `json:"rc,omitempty"` // result code of an operation
 	Text     string `json:"text"`         // one line for people
+
+	State    string `json:"state,omitempty"`    // one word for programs; each kind has its own
+	Target   string `json:"target,omitempty"`   // the node that is to be fenced, or is heard on a link
+	Name     string `json:"name,omitempty"`     // of the link, ticket or client
+	Who      string `json:"who,omitempty"`      // the user, or the node that fenced
+	Decision string `json:"decision,omitempty"` // TERM.TRANSITION, as in decisions
+	Time     int64  `json:"time,omitempty"`     // seconds since 1970, where the cluster records it
 }
 
 // Fleeting says that the event is told to those who follow at that moment, and to nobody later: ask for the links and clients anew.
@@ -46,21 +57,23 @@ func Diff(before, after *command.State) []Event {
 	d.members(before, after)
 	d.actions(before, after)
 	if before.Document != nil && after.Document != nil {
-		d.history(before.Document, after.Document)
+		eachNewHistory(before.Document, after.Document, d.operations)
 		d.tickets(before.Document, after.Document)
 	}
 	for _, f := range newFencings(before.Fencing, after.Fencing) {
-		text := f.Op + " of " + f.Target
+		text, state := f.Op+" of "+f.Target, "ok"
 		if f.By != "" {
 			text += " by " + f.By
 		}
 		if !f.OK {
-			text += " failed"
+			text, state = text+" failed", "failed"
+		} else if f.Late {
+			state = "late"
 		}
 		if f.Detail != "" {
 			text += ": " + f.Detail
 		}
-		d.add(Event{Kind: EventFencing, Node: f.Target, Task: f.Op, Text: text})
+		d.add(Event{Kind: EventFencing, Node: f.Target, Task: f.Op, State: state, Who: f.By, Time: f.Ended / 1000, Text: text})
 	}
 	last := uint64(0)
 	if n := len(before.Changes); n > 0 {
@@ -68,7 +81,8 @@ func Diff(before, after *command.State) []Event {
 	}
 	for _, c := range after.Changes {
 		if c.Index > last {
-			d.add(Event{Kind: EventConfig, Text: strings.TrimSpace(fmt.Sprintf("%s changed %s %s", c.Who(), strings.Join(c.Objects, ", "), c.Message))})
+			d.add(Event{Kind: EventConfig, Who: c.Who(), Time: c.Time / 1000,
+				Text: strings.TrimSpace(fmt.Sprintf("%s changed %s %s", c.Who(), strings.Join(c.Objects, ", "), c.Message))})
 		}
 	}
 	return d.out
@@ -107,7 +121,7 @@ func (d *differ) members(before, after *command.State) {
 		default:
 			continue
 		}
-		d.add(Event{Kind: EventNode, Node: m.Name, Text: "node " + m.Name + " " + text})
+		d.add(Event{Kind: EventNode, Node: m.Name, State: text, Text: "node " + m.Name + " " + text})
 	}
 }
 
@@ -128,7 +142,7 @@ func (d *differ) actions(before, after *command.State) {
 		if what == "" {
 			what = p.Target
 		}
-		d.add(Event{Kind: EventAction, Node: p.Node, Resource: p.Resource, Task: p.Task,
+		d.add(Event{Kind: EventAction, Node: p.Node, Resource: p.Resource, Task: p.Task, Target: p.Target, Decision: decisionID(p.ID.Term, p.ID.Transition), Time: p.Since,
 			Text: fmt.Sprintf("%s of %s begins on %s (decision %d.%d)", p.Task, what, p.Node, p.ID.Term, p.ID.Transition)})
 	}
 }
@@ -136,7 +150,8 @@ func (d *differ) actions(before, after *command.State) {
 // same reports whether two slices of states are one and the same; states are never changed.
 func same[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
-func (d *differ) history(before, after *cib.Document) {
+// eachNewHistory calls f for each resource whose operations on a node are not those of before.
+func eachNewHistory(before, after *cib.Document, f func(node string, h *cib.ResourceHistory, old []cib.HistoryOp)) {
 	for i := range after.Status.Nodes {
 		n := &after.Status.Nodes[i]
 		var old []cib.ResourceHistory
@@ -166,7 +181,7 @@ func (d *differ) history(before, after *cib.Document) {
 				ops = byID[h.ID]
 			}
 			if !same(ops, h.Operations) {
-				d.operations(n.Name, h, ops)
+				f(n.Name, h, ops)
 			}
 		}
 	}
@@ -190,7 +205,8 @@ func (d *differ) operations(node string, h *cib.ResourceHistory, old []cib.Histo
 			text += " (" + o.ExitReason + ")"
 		}
 		rc := o.RC
-		d.add(Event{Kind: EventOperation, Node: node, Resource: h.ID, Task: o.Operation, RC: &rc, Text: text})
+		d.add(Event{Kind: EventOperation, Node: node, Resource: h.ID, Task: o.Operation, RC: &rc, Text: text,
+			State: outcome(o), Decision: decisionID(command.DecidedBy(o.TransitionKey)), Time: max(o.LastRCChange, 0)})
 	}
 }
 
@@ -208,10 +224,14 @@ func (d *differ) tickets(before, after *cib.Document) {
 		if cib.IsTrue(t.Granted) {
 			text = "granted"
 		}
+		state := text
 		if cib.IsTrue(t.Standby) {
 			text += ", in standby"
+			if state == "granted" {
+				state = "standby"
+			}
 		}
-		d.add(Event{Kind: EventTicket, Text: "ticket " + t.ID + " " + text})
+		d.add(Event{Kind: EventTicket, Name: t.ID, State: state, Text: "ticket " + t.ID + " " + text})
 	}
 }
 

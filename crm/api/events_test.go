@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -76,5 +77,67 @@ func TestDiff(t *testing.T) {
 		if text := strings.Join(got, "; "); text != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, text, tt.want)
 		}
+	}
+}
+
+// TestEvents leads a resource through its life, and reads kinds and states alone, as a program does.
+func TestEvents(t *testing.T) {
+	t.Parallel()
+	call := int64(0)
+	result := func(task string, interval int64, expected, rc int) func(*command.State) {
+		return func(s *command.State) {
+			call++
+			h := &s.Document.Status.Nodes[0].History[0]
+			h.Operations = append(h.Operations, cib.HistoryOp{Operation: task, Interval: interval, CallID: call, RC: rc,
+				TransitionKey: fmt.Sprintf("1:9:%d:00000000-0000-0000-0000-000000000002", expected)})
+		}
+	}
+	id := command.ActionID{Term: 2, Transition: 9}
+	hand := func(s *command.State) {
+		id.Action++
+		s.Transition, s.Pending = 9, append(s.Pending, command.Pending{ID: id})
+	}
+	fence := func(f command.FencingRecord) func(*command.State) {
+		return func(s *command.State) {
+			f.Target, f.Ended = "alpha", int64(len(s.Fencing))
+			if s.Fencing = append(s.Fencing, f); f.OK && !f.Late && f.Op != "on" {
+				s.Document.Status.Nodes[0] = cib.NodeState{Name: "alpha"}
+			}
+		}
+	}
+	before := &command.State{Document: &cib.Document{Config: cib.Configuration{Nodes: []cib.Node{{Name: "alpha"}}},
+		Status: cib.Status{Nodes: []cib.NodeState{{Name: "alpha", History: []cib.ResourceHistory{{ID: "db"}}}}}}}
+	for i, step := range []struct {
+		change func(*command.State)
+		want   string
+	}{
+		{hand, "transition begun 2.9, action  2.9"},
+		{hand, "action  2.9"},
+		{result("monitor", 0, 7, 5), "operation ok 2.9"},
+		{result("monitor", 0, 7, 0), "operation ok 2.9, resource started 2.9"},
+		{result("promote", 0, 0, 0), "operation ok 2.9, resource promoted 2.9"},
+		{result("monitor", 10, 8, 191), "operation ok 2.9"},
+		{result("monitor", 10, 8, 0), "operation failed 2.9, resource failed 2.9"},
+		{result("stop", 0, 0, 0), "operation ok 2.9, resource stopped 2.9"},
+		{result("start", 0, 0, 0), "operation ok 2.9, resource started 2.9"},
+		{func(s *command.State) {
+			cib.SetValue(&s.Document.Config, &s.Document.Status.Nodes[0].Attributes, "a", "standby", "on")
+		}, "mode standby"},
+		{fence(command.FencingRecord{}), "fencing failed"},
+		{fence(command.FencingRecord{OK: true, Late: true}), "fencing late"},
+		{fence(command.FencingRecord{OK: true, Op: "on"}), "fencing ok"},
+		{fence(command.FencingRecord{OK: true}), "fencing ok, resource stopped, mode normal"},
+	} {
+		after := *before
+		after.Document = before.Document.Clone()
+		step.change(&after)
+		var got []string
+		for _, e := range api.Events(before, &after) {
+			got = append(got, strings.TrimSpace(e.Kind+" "+e.State+" "+e.Decision))
+		}
+		if text := strings.Join(got, ", "); text != step.want {
+			t.Errorf("step %d: %q, want %q", i, text, step.want)
+		}
+		before = &after
 	}
 }

@@ -56,11 +56,11 @@ var Routes = []Route{
 	{Endpoint: Endpoint{"GET", PathResources, acl.StatusRead, "Resources with where they are active; groups and clones have theirs in them."}, Out: []Resource{}},
 	{Endpoint: Endpoint{"GET", PathFailures, acl.StatusRead, "Operations that failed and were not cleaned up."}, Out: []Failure{}},
 	{Endpoint: Endpoint{"GET", PathOperations, acl.StatusRead, "Operations that are under way."}, Out: []Operation{}},
-	{Endpoint: Endpoint{"POST", PathResourceDo, "", "Start, stop or clean up a resource, or have the cluster manage it or leave it alone. It answers when the order is recorded; events tell what comes of it."},
+	{Endpoint: Endpoint{"POST", PathResourceDo, "", "Start, stop, move or clean up a resource, or have the cluster manage it or leave it alone. It answers when the order is recorded; events tell what comes of it."},
 		In: ResourceOrder{}, Out: ProposeReply{}},
 	{Endpoint: Endpoint{"POST", PathNodeOrder, "", "Put a node in or out of standby or maintenance."}, In: NodeOrder{}, Out: ProposeReply{}},
-	{Endpoint: Endpoint{"GET", PathEvents2, acl.ConfigRead, "What happens, as server-sent events, until the client goes. Without the right to read the configuration there are no events of its changes."},
-		Query: []Parameter{{"after", "id of the last event that was seen: begin behind it"}, {"kind", "only these kinds, with commas between them"}, {"node", "only of this node"}, {"resource", "only of this resource"}},
+	{Endpoint: Endpoint{"GET", PathEvents2, acl.ConfigRead, "What happens, as server-sent events, until the client goes. `status:read` is enough for all kinds but `config`."},
+		Query: []Parameter{{"after", "id of the last event that was seen: begin behind it"}, {"kind", "only these kinds, with commas between them"}, {"node", "only of this node"}, {"resource", "only of this resource, or of what is in this group or clone"}},
 		Out:   Event{}, Media: EventStream},
 	{Endpoint: Endpoint{"GET", PathClients, acl.StatusRead, "The clients that follow events or messages, on all nodes."}, Out: []Client{}},
 	{Endpoint: Endpoint{"GET", PathMessages, "", "Signs the caller on under a name, until it goes, and streams the messages to that name as events of the kind message. A first event client confirms it."},
@@ -100,7 +100,8 @@ type Cluster struct {
 // Node is a node of the cluster.
 type Node struct {
 	Name        string            `json:"name"`
-	State       string            `json:"state"` // in words, as crm status shows it
+	ID          string            `json:"id,omitempty"` // its number in the configuration
+	State       string            `json:"state"`        // in words, as crm status shows it
 	Online      bool              `json:"online"`
 	Unclean     bool              `json:"unclean,omitempty"` // its state is not known: it waits to be fenced
 	Standby     bool              `json:"standby,omitempty"`
@@ -238,7 +239,8 @@ type RevokeRequest struct {
 // ResourceOrder tells what to do with a resource.
 type ResourceOrder struct {
 	Resource string `json:"resource"`
-	Order    string `json:"order"`            // start, stop, manage, unmanage, cleanup
+	Order    string `json:"order"`            // start, stop, move, ban, clear (takes back moves and bans), manage, unmanage, cleanup
+	Node     string `json:"node,omitempty"`   // to move it to, or ban it from
 	Reason   string `json:"reason,omitempty"` // for the record
 }
 

@@ -160,6 +160,8 @@ func TestReference(t *testing.T) {
 		right := "anybody"
 		if r.Verb != "" {
 			right = "`" + string(r.Verb) + "`"
+		} else if r.Path == PathMessages {
+			right = "`client:name`"
 		} else if r.In != nil {
 			right = "that of the order"
 		}
@@ -209,8 +211,12 @@ func TestReference(t *testing.T) {
 	for _, o := range d.order {
 		fmt.Fprintf(&objects, "### %s\n\n%s\n\n| field | is | |\n|---|---|---|\n", o.Name(), d.said[o.Name()])
 		for i := range o.NumField() {
-			name, _, _ := strings.Cut(o.Field(i).Tag.Get("json"), ",")
-			fmt.Fprintf(&objects, "| `%s` | %s | %s |\n", name, typeName(o.Field(i).Type), strings.ReplaceAll(d.said[o.Name()+"."+o.Field(i).Name], "|", "\\|"))
+			name, options, _ := strings.Cut(o.Field(i).Tag.Get("json"), ",")
+			is := typeName(o.Field(i).Type)
+			if strings.Contains(options, "omit") {
+				is += ", optional"
+			}
+			fmt.Fprintf(&objects, "| `%s` | %s | %s |\n", name, is, strings.ReplaceAll(d.said[o.Name()+"."+o.Field(i).Name], "|", "\\|"))
 		}
 		objects.WriteString("\n")
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -106,6 +107,9 @@ func TestLive_Apitest(t *testing.T) {
 	until("operation: start of r on gamma: rc=0", "node: node gamma online")
 
 	text := out.String()
+	if !regexp.MustCompile(`(?s)node gamma is dead.*node gamma is up.*node gamma is active`).MatchString(text) {
+		t.Errorf("gamma is not dead, up and active in turn:\n%s", text)
+	}
 	at := 0
 	for _, part := range []string{"node alpha is online", "link lan from alpha to beta is up", "link: link gamma/lan to alpha is dead", "node: node gamma offline",
 		"start of r begins on", "operation: start of r on", "link: link gamma/lan to alpha is up", "node: node gamma online", "operation: start of r on gamma: rc=0"} {

@@ -65,7 +65,7 @@ func (e *events) Run(ctx context.Context) {
 			if s.Index != e.before.Index+1 {
 				e.jump(s.Index)
 			} else {
-				list := api.Diff(e.before, s)
+				list := api.Events(e.before, s)
 				if e.look != nil && slices.ContainsFunc(list, func(x api.Event) bool { return x.Kind == api.EventNode }) {
 					e.look()
 				}

@@ -133,7 +133,9 @@ func (x *exchange) changed(came, went []api.Client) {
 			if c.Name != "" {
 				who = c.Name + ", " + who
 			}
-			events = append(events, api.Event{Kind: api.EventClient, Node: c.Node, Text: fmt.Sprintf("client %s signed %s on %s", who, [...]string{"on", "off"}[i], c.Node)})
+			state := [...]string{"on", "off"}[i]
+			events = append(events, api.Event{Kind: api.EventClient, Node: c.Node, Name: c.Name, Who: c.Who, State: state,
+				Text: fmt.Sprintf("client %s signed %s on %s", who, state, c.Node)})
 		}
 	}
 	if len(events) > 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -84,7 +85,8 @@ func linkEvents(before, after []api.Row) (out []api.Event) {
 		return nil
 	}
 	tell := func(node, link, what string) {
-		out = append(out, api.Event{Kind: api.EventLink, Node: node, Text: fmt.Sprintf("link %s to %s is %s", link, node, what)})
+		peer, name, _ := strings.Cut(link, "/")
+		out = append(out, api.Event{Kind: api.EventLink, Node: node, Target: peer, Name: name, State: what, Text: fmt.Sprintf("link %s to %s is %s", link, node, what)})
 	}
 	var nodes []string
 	for _, rows := range [][]api.Row{before, after} {

@@ -32,13 +32,32 @@ func session(ctx context.Context, c *client.Client, out io.Writer) error {
 	if err := walk(ctx, c, out); err != nil {
 		return err
 	}
+	dead := map[string]bool{}
 	// From before the walk on, so that nothing lies between.
 	return c.Follow(ctx, client.EventFilter{After: now.Index}, func(e api.Event) error {
-		if _, err := fmt.Fprintf(out, "%s: %s\n", e.Kind, e.Text); err != nil || e.Kind != api.EventReset {
+		if _, err := fmt.Fprintf(out, "%s: %s\n%s", e.Kind, e.Text, status(e, dead)); err != nil || e.Kind != api.EventReset {
 			return err
 		}
 		return walk(ctx, c, out) // what was missed shows in how things are
 	})
+}
+
+// status is a line in the words of the Linux-HA heartbeat API, if the event calls for one: a dead node is up once it is heard, and active once
+// the cluster counts on it.
+func status(e api.Event, dead map[string]bool) string {
+	node, word := e.Node, ""
+	switch {
+	case e.Kind == api.EventNode && e.State == "offline":
+		word = "dead"
+	case e.Kind == api.EventLink && e.State == "up" && dead[e.Target]:
+		node, word = e.Target, "up"
+	case e.Kind == api.EventNode && e.State == "online":
+		word = "active"
+	default:
+		return ""
+	}
+	dead[node] = word == "dead"
+	return fmt.Sprintf("status: node %s is %s\n", node, word)
 }
 
 func walk(ctx context.Context, c *client.Client, out io.Writer) error {

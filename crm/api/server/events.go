@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 )
 
 // Bounds of event streams.
@@ -91,12 +92,13 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request, id acl.Identity)
 	}
 	defer s.streams.free(holder(id), admin)
 	node, resource, all := q.Get("node"), q.Get("resource"), sightOf(r) == seesAll
+	inside := s.members(r.Context(), resource, numbered)
 	wanted := func(e *api.Event) bool {
 		if e.Kind == api.EventConfig && !all {
 			return false
 		}
 		return e.Kind == api.EventReset || (len(kinds) == 0 || slices.Contains(kinds, e.Kind)) &&
-			(node == "" || e.Node == node) && (resource == "" || e.Resource == resource)
+			(node == "" || e.Node == node) && (resource == "" || e.Resource == resource || inside != nil && inside(e))
 	}
 	_, _, signOff := s.signOn(id, "", 0)
 	defer signOff()
@@ -138,7 +140,10 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request, id acl.Identity)
 			switch {
 			case e.Number == 0 && !numbered: // version 1 has no fleeting ones
 			case e.Index == from.index && e.Number > 0 && e.Number <= from.number && e.Kind != api.EventReset: // the client has it
-			case wanted(&e.Event):
+			case !wanted(&e.Event):
+			case !all && e.Kind == api.EventFencing:
+				out = e.withoutDetail().write(out, numbered)
+			default:
 				out = e.write(out, numbered)
 			}
 		}
@@ -157,6 +162,38 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request, id acl.Identity)
 			case <-time.After(min(pause, maxPause)):
 			}
 		}
+	}
+}
+
+// members returns a test for events of what is in a group or clone; nil = the resource is neither. Version 1 goes by the name alone.
+func (s *Server) members(ctx context.Context, resource string, numbered bool) func(*api.Event) bool {
+	if resource == "" || !numbered {
+		return nil
+	}
+	var ids []string
+	var upTo, revision uint64
+	look := func() {
+		st, err := s.cfg.Backend.State(ctx, false)
+		if err != nil || st.Document == nil {
+			return
+		}
+		if upTo = st.Index; ids != nil && st.Revision == revision {
+			return
+		}
+		revision = st.Revision
+		if r, err := findResource(&st.Document.Config, resource); err == nil && r.Kind != cib.Primitive {
+			ids = primitivesOf(r)
+		}
+	}
+	if look(); ids == nil {
+		return nil
+	}
+	return func(e *api.Event) bool {
+		if e.Index > upTo {
+			look()
+		}
+		id, _, _ := strings.Cut(e.Resource, ":")
+		return slices.Contains(ids, id)
 	}
 }
 

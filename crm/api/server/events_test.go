@@ -68,3 +68,23 @@ func FuzzParsePlace(f *testing.F) {
 		}
 	})
 }
+
+// A group stands for its members, and what a fence agent wrote is for those who may read its parameters.
+func TestEvents_Selection(t *testing.T) {
+	f := newFixture(t)
+	f.configure(addSite)
+	f.s.cfg.Backend.Events = func(_ context.Context, after Cursor) ([]Told, Cursor, error) {
+		if after.Follows {
+			return nil, after, errors.New("the test ends the stream")
+		}
+		return Tell([]api.Event{{Index: 1, Kind: api.EventFencing, Text: "off of n1 failed: no login at 10.0.0.9"},
+			{Index: 1, Kind: api.EventResource, Resource: "app"}, {Index: 1, Kind: api.EventResource, Resource: "web"}}), Cursor{Follows: true}, nil
+	}
+	for _, row := range []struct{ role, query, want, not string }{
+		{"monitor", "resource=site", `"app"`, `"web"`}, {"monitor", "kind=fencing", "failed\"}\nid: 1.1", "10.0.0.9"}, {"reader", "kind=fencing", "10.0.0.9", `"app"`},
+	} {
+		if got := f.ask(callers()[row.role], "GET", "/v2/events?"+row.query, nil).Body.String(); !strings.Contains(got, row.want) || strings.Contains(got, row.not) {
+			t.Errorf("%+v: %s", row, got)
+		}
+	}
+}

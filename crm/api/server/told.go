@@ -3,6 +3,7 @@ package server
 import (
 	"encoding/json"
 	"strconv"
+	"strings"
 
 	"github.com/quorate/quorate/crm/api"
 )
@@ -42,4 +43,13 @@ func (t *Told) write(out []byte, numbered bool) []byte {
 		out = append(out, '\n')
 	}
 	return append(out, '\n')
+}
+
+// withoutDetail is the event of a fencing without what the agent wrote, which may have its parameters in it.
+func (t *Told) withoutDetail() *Told {
+	e := t.Event
+	e.Text, _, _ = strings.Cut(e.Text, ": ")
+	out := &Tell([]api.Event{e})[0]
+	out.Number, out.Last = t.Number, t.Last
+	return out
 }
