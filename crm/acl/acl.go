@@ -92,6 +92,7 @@ type Object []string
 type Policy struct {
 	Admins     []uint32 // uids that may do everything: root, and the daemon's own without root
 	ReadGroups []uint32 // gids whose members have the role reader
+	ReadGroup  string   // one more such group, which the name service alone knows; "" = none
 	// Document has the roles, users and groups of the cluster; nil = there are none.
 	Document *cib.Document
 }
@@ -217,7 +218,8 @@ func (p *Policy) Grants(id Identity) (out []Grant) {
 	if id.UID == overflowID {
 		return nil
 	}
-	if slices.Contains(p.ReadGroups, id.GID) || slices.ContainsFunc(id.Groups, func(g uint32) bool { return slices.Contains(p.ReadGroups, g) }) {
+	if slices.Contains(p.ReadGroups, id.GID) || slices.ContainsFunc(id.Groups, func(g uint32) bool { return slices.Contains(p.ReadGroups, g) }) ||
+		p.ReadGroup != "" && slices.Contains(id.GroupNames, p.ReadGroup) {
 		out = shipped("reader", "", "read-group", out)
 	}
 	p.eachRole(id, func(role, to string, own *cib.ACLRole) {

@@ -279,7 +279,9 @@ func (p *process) policy() (*acl.Policy, error) {
 	g, err := user.LookupGroup(name)
 	if err != nil {
 		if p.cfg.ReadGroup != "" {
-			return nil, fmt.Errorf("read-group: %w", err)
+			// A directory may be down while the node starts, so it is asked when a client comes.
+			pol.ReadGroup = name
+			p.log.Warn("read-group is not in /etc/group: it counts only if the name service knows it", "group", name)
 		}
 		return pol, nil
 	}

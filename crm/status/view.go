@@ -10,7 +10,7 @@ import (
 
 // ViewNode is a node as programs see it.
 func ViewNode(n *model.Node) api.Node {
-	v := api.Node{Name: n.Name, State: NodeState(n), Online: n.Online, Unclean: n.Unclean, Standby: n.Standby, Maintenance: n.Maintenance, Attributes: map[string]string{}}
+	v := api.Node{Name: n.Name, ID: n.ID, State: NodeState(n), Online: n.Online, Unclean: n.Unclean, Standby: n.Standby, Maintenance: n.Maintenance, Attributes: map[string]string{}}
 	for name, value := range n.Attributes {
 		if !strings.HasPrefix(name, "#") {
 			v.Attributes[name] = value

@@ -50,9 +50,9 @@ func sightOf(r *http.Request) sight { s, _ := r.Context().Value(sightKey{}).(sig
 var reduced = map[string][]sight{api.PathState: {seesStatus, seesPart}, api.PathCIB: {seesStatus, seesPart}, api.PathEvents: {seesStatus}, api.PathLocal: {seesPart}}
 
 // enter answers whether id may use an endpoint, and how much it shows. What is done to an object is asked by its handler, when it
-// knows the object; then who has no right to do anything is refused before the request is read.
-func (s *Server) enter(ctx context.Context, id acl.Identity, e api.Endpoint) (sight, error) {
-	p := s.policy(ctx)
+// knows the object; then who has no right to do anything is refused here.
+func (s *Server) enter(r *http.Request, id acl.Identity, e api.Endpoint) (sight, error) {
+	p := s.policy(r.Context())
 	path := versionOne(e.Path)
 	switch {
 	case path == api.PathAccess:
@@ -66,6 +66,9 @@ func (s *Server) enter(ctx context.Context, id acl.Identity, e api.Endpoint) (si
 		case path == versionOne(api.PathMessages):
 			verb = acl.ClientName
 		case verb == "":
+			if tried := s.attempt(r, p, id); tried != nil {
+				return seesAll, s.denied(tried, e.Path)
+			}
 			verb = acl.ConfigWrite
 		}
 		return seesAll, s.denied(&acl.DeniedError{Identity: id, Verb: verb}, e.Path)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -96,7 +97,7 @@ func TestPublic_Walks(t *testing.T) {
 	}
 	for path, want := range map[string]string{
 		api.PathLinks: `[{"from":"n1","to":"n2","link":"lan","up":true},{"from":"n2","to":"n1","link":"lan","up":false}]`,
-		api.PathNodes: `"name":"n2","state":`, api.PathResources: `[{"id":"web","kind":"primitive","agent":"ocf:heartbeat:Dummy","role":"Stopped"`,
+		api.PathNodes: `"name":"n2","id":"2","state":`, api.PathResources: `[{"id":"web","kind":"primitive","agent":"ocf:heartbeat:Dummy","role":"Stopped"`,
 		api.PathCluster: `"answers":"n1","leader":"n1","quorate":true`, api.PathFailures: `[]`, api.PathOperations: `[]`,
 	} {
 		if w := f.ask(callers()["monitor"], "GET", path, nil); w.Code != http.StatusOK || !strings.Contains(w.Body.String(), want) {
@@ -116,4 +117,117 @@ func TestOrder_OnlineEndsTransientStandby(t *testing.T) {
 	if left := f.state.Resume("n1"); w.Code != http.StatusOK || len(left) > 0 {
 		t.Errorf("online: %d %s, left: %v", w.Code, w.Body, left)
 	}
+}
+
+// configure changes the configuration as root.
+func (f *fixture) configure(edit func(c *cib.Configuration)) {
+	f.t.Helper()
+	if _, out := f.apply(edited(f.state, edit)); out.Err != nil {
+		f.t.Fatal(out.Err)
+	}
+}
+
+// edited is the entry that a client proposes for an edit of the state that it sees.
+func edited(st *command.State, edit func(c *cib.Configuration)) *command.Entry {
+	after := st.Document.Clone()
+	edit(&after.Config)
+	c := &command.Config{Changes: cib.Diff(st.Document, after), Based: map[string]uint64{}}
+	for i := range c.Changes {
+		c.Based[c.Changes[i].Key()] = st.Objects.Of(c.Changes[i].Key())
+	}
+	return &command.Entry{Kind: command.KindConfig, Config: c}
+}
+
+func addSite(c *cib.Configuration) {
+	c.Resources = append(c.Resources, &cib.Resource{Kind: cib.Group, ID: "site", Members: []*cib.Resource{
+		{Kind: cib.Primitive, ID: "ip", Class: "lsb", Type: "x"}, {Kind: cib.Primitive, ID: "app", Class: "lsb", Type: "x"}}})
+}
+
+// Failures are recorded for primitives: to clean up a group is to clean up its members.
+func TestOrder_CleanupOfAGroup(t *testing.T) {
+	f := newFixture(t)
+	f.configure(addSite)
+	failed := []cib.HistoryOp{{ID: "x_last_failure_0", Operation: "start", RC: 1}}
+	f.state.Document.Status.Nodes = []cib.NodeState{{ID: "1", Name: "n1", History: []cib.ResourceHistory{{ID: "app", Operations: failed}, {ID: "web", Operations: failed}}}}
+	w := f.ask(callers()["operator"], "POST", api.PathResourceDo, api.ResourceOrder{Resource: "site", Order: "cleanup"})
+	if left := f.state.Document.Status.Nodes[0].History; w.Code != http.StatusOK || len(left) != 1 || left[0].ID != "web" {
+		t.Errorf("cleanup: %d %s, left: %v", w.Code, w.Body, left)
+	}
+}
+
+func TestOrder_Moves(t *testing.T) {
+	f := newFixture(t)
+	for _, row := range []struct {
+		role, order, node string
+		code              int
+		want              string
+	}{
+		{"operator", "ban", "n1", 200, "cli-ban-web-on-n1"}, {"operator", "move", "n1", 200, "cli-prefer-web"}, {"fencer", "clear", "", 403, "cli-prefer-web"},
+		{"operator", "clear", "", 200, ""}, {"operator", "move", "n9", 404, ""}, {"operator", "move", "", 400, ""}, {"operator", "stop", "n1", 400, ""},
+	} {
+		w := f.ask(callers()[row.role], "POST", api.PathResourceDo, map[string]string{"resource": "web", "order": row.order, "node": row.node})
+		got := ""
+		for _, k := range f.state.Document.Config.Constraints {
+			got += k.ID
+		}
+		if w.Code != row.code || got != row.want {
+			t.Errorf("%+v: %d %s, constraints %q", row, w.Code, w.Body, got)
+		}
+	}
+}
+
+// Who may only look is told, and recorded with, what he tried. The answer does not depend on what is hidden from him.
+func TestRefusal_NamesTheAttempt(t *testing.T) {
+	f := newFixture(t)
+	stop := func(c *cib.Configuration) {
+		cib.SetValue(c, &c.Resources[0].Meta, "web-meta", "target-role", "Stopped")
+	}
+	for role, seen := range map[string]*command.State{"monitor": f.state.Status(), "reader": withoutSecrets(f.state)} {
+		for _, row := range []struct {
+			path string
+			body any
+			want string
+		}{
+			{api.PathPropose, edited(seen, stop), "resource:stop web"},
+			{api.PathPropose, edited(f.state, stop), "config:write web"}, // with the right password
+			{api.PathPropose, edited(seen, func(c *cib.Configuration) { cib.SetValue(c, &c.Nodes[0].Attributes, "nodes-1", "standby", "on") }), "node:standby node:n1"},
+			{api.PathPropose, &command.Entry{Kind: command.KindForget, Forget: &command.Forget{Resource: "web"}}, "history:forget web"},
+			{api.PathPropose, &command.Entry{Kind: command.KindConfig, Config: &command.Config{}}, "config:write"},
+			{api.PathPropose, "nonsense", "config:write"},
+			{api.PathResourceDo, api.ResourceOrder{Resource: "web", Order: "start"}, "resource:start web"},
+			{api.PathResourceDo, api.ResourceOrder{Resource: "made-up", Order: "start"}, "resource:start"},
+			{api.PathNodeOrder, api.NodeOrder{Node: "n1", Order: "ready"}, "node:maintenance node:n1"},
+		} {
+			f.denied = nil
+			before := f.state
+			w := f.ask(callers()[role], "POST", row.path, row.body)
+			if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "("+row.want+")") || f.state != before ||
+				len(f.denied) != 1 || !strings.Contains(f.denied[0], strings.Fields(row.want)[0]) {
+				t.Errorf("%s: %d %s, recorded %v, want %s", role, w.Code, w.Body, f.denied, row.want)
+			}
+		}
+	}
+}
+
+// No body makes the server panic, and none lets a reader change anything.
+func FuzzBodies(f *testing.F) {
+	for _, body := range []string{`{"resource":"web","order":"move","node":"n1"}`, `{"node":"n1","order":"standby"}`, `null`,
+		fmt.Sprintf(`{"Kind":%d,"Config":{"Changes":[{"Kind":"resource","ID":"web","Object":{}}]}}`, command.KindConfig)} {
+		f.Add([]byte(body))
+	}
+	f.Fuzz(func(t *testing.T, body []byte) {
+		if !json.Valid(body) {
+			return
+		}
+		x := newFixture(t)
+		for _, path := range []string{api.PathPropose, api.PathResourceDo, api.PathNodeOrder} {
+			before := x.state
+			if w := x.ask(callers()["reader"], "POST", path, json.RawMessage(body)); w.Code != http.StatusForbidden || x.state != before {
+				t.Errorf("%s as reader: %d %s", path, w.Code, w.Body)
+			}
+			if w := x.ask(callers()["operator"], "POST", path, json.RawMessage(body)); w.Code >= 500 {
+				t.Errorf("%s as operator: %d %s", path, w.Code, w.Body)
+			}
+		}
+	})
 }

@@ -242,7 +242,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener) error {
 			}
 			id := lc.id
 			if id.Certificate != "" {
-				return context.WithValue(ctx, identityKey{}, func() acl.Identity { return id })
+				return context.WithValue(ctx, identityKey{}, sync.OnceValue(func() acl.Identity { return s.grouped(id) }))
 			}
 			id.Owner = id.UID != 0 && slices.Contains(s.cfg.Policy.Admins, id.UID)
 			return context.WithValue(ctx, identityKey{}, sync.OnceValue(func() acl.Identity { return s.named(id, lc.process) }))
@@ -287,7 +287,7 @@ func (s *Server) door(e api.Endpoint, h handler) http.Handler {
 			s.reply(w, s.refuseChange(w, r, id))
 			return
 		}
-		sees, err := s.enter(r.Context(), id, e)
+		sees, err := s.enter(r, id, e)
 		if err != nil {
 			s.reply(w, err)
 			return
@@ -305,7 +305,7 @@ func (s *Server) door(e api.Endpoint, h handler) http.Handler {
 			if rules == answered {
 				return true
 			}
-			now, err := s.enter(r.Context(), id, e)
+			now, err := s.enter(r, id, e)
 			answered = rules
 			return err == nil && now == sees
 		}))

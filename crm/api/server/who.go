@@ -93,3 +93,11 @@ func (s *Server) identityOf(name string) (acl.Identity, error) {
 	}
 	return s.named(acl.Identity{UID: u.UID, GID: u.GID, Groups: s.cfg.Accounts.GroupsOf(u)}, nil), nil
 }
+
+// grouped gives the holder of a certificate the groups that the user of that name has on this node. Those of root are given to nobody.
+func (s *Server) grouped(id acl.Identity) acl.Identity {
+	if local, err := s.identityOf(id.User); err == nil && local.User == id.User && local.UID != 0 && !local.Nobody() {
+		id.Groups, id.GroupNames = append(local.Groups, local.GID), local.GroupNames
+	}
+	return id
+}

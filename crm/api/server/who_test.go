@@ -1,11 +1,15 @@
 package server
 
 import (
+	"context"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/quorate/quorate/crm/accounts"
+	"github.com/quorate/quorate/crm/acl"
 )
 
 // Behind sudo the record names who had logged in.
@@ -81,5 +85,21 @@ func TestPeer(t *testing.T) {
 	}
 	if p.lives() {
 		t.Error("a client that has ended lives")
+	}
+}
+
+// Roles of groups, and read-group, count also for users of a directory who come with a certificate.
+func TestGrouped(t *testing.T) {
+	f := newFixture(t)
+	f.s.cfg.Policy.ReadGroup = "u-staff"
+	f.s.cfg.Accounts = &accounts.Directory{Ask: func(_ context.Context, database, key string) (string, error) {
+		const ann = "u-ann:x:70001:70002::/:/bin/sh"
+		return map[string]string{"passwd u-ann": ann, "passwd 70001": ann, "group 70002": "u-staff:x:70002:"}[database+" "+key], nil
+	}}
+	for name, want := range map[string]bool{"u-ann": true, "70001": false, "root": false, "nobody": false, "u-other": false} {
+		id := f.s.grouped(acl.Identity{UID: acl.NoUID, GID: acl.NoUID, User: name, Certificate: "4f"})
+		if reads := f.s.readsAll(t.Context(), id); reads != want || (len(id.Groups) > 0) != want || id.UID != acl.NoUID {
+			t.Errorf("%s: %+v reads: %v, want %v", name, id, reads, want)
+		}
 	}
 }

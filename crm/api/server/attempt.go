@@ -1,0 +1,77 @@
+package server
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/store/command"
+)
+
+// maxAttempt bounds how much is read of a request that is refused anyway, in bytes. An order for one group fits.
+const maxAttempt = 32 << 10
+
+// attempt says what somebody tried who may look and do nothing, for his refusal and its record. It decides nothing: the request is refused
+// already. nil = it cannot be told cheaply.
+func (s *Server) attempt(r *http.Request, p *acl.Policy, id acl.Identity) *acl.DeniedError {
+	if _, err := p.Authorize(id, acl.StatusRead, nil, nil); err != nil || r.ContentLength <= 0 || r.ContentLength > maxAttempt {
+		return nil
+	}
+	st, err := s.cfg.Backend.State(r.Context(), false)
+	if err != nil || st == nil || st.Document == nil {
+		return nil
+	}
+	out := &acl.DeniedError{Identity: id}
+	switch r.URL.Path {
+	case api.PathResourceDo:
+		if o := new(api.ResourceOrder); read(r, o) == nil {
+			out.Verb, out.Object = resourceOrders[o.Order].verb, acl.Object{o.Resource}
+		}
+	case api.PathNodeOrder:
+		if o := new(api.NodeOrder); read(r, o) == nil {
+			out.Verb, out.Object = nodeOrders[o.Order].verb, acl.Object{"node:" + o.Node}
+		}
+	case api.PathPropose:
+		e := new(command.Entry)
+		if read(r, e) != nil || !errors.As(touched(st, e, s.readsAll(r.Context(), id)).Authorize(p, id, e), &out) {
+			return nil
+		}
+	}
+	if out.Verb == "" {
+		return nil
+	}
+	if len(out.Object) > 0 {
+		// Equal refusals are counted, and others recorded: names that are made up must not fill the audit log.
+		if node, ok := strings.CutPrefix(out.Object[0], "node:"); ok {
+			_, err = findNode(&st.Document.Config, node)
+		} else {
+			_, err = findResource(&st.Document.Config, out.Object[0])
+		}
+		if err != nil {
+			out.Object = nil
+		}
+	}
+	return out
+}
+
+// touched cuts an entry down to its first change, and returns the part of the state which that is about, as the client sees it. Judged against
+// the whole, the refusal would tell whether he has guessed a hidden value.
+func touched(st *command.State, e *command.Entry, readsAll bool) *command.State {
+	if e.Config == nil || len(e.Config.Changes) == 0 {
+		return st
+	}
+	c := e.Config.Changes[0]
+	e.Config = &command.Config{Changes: []cib.Change{{Kind: c.Kind, ID: c.ID, Object: c.Object}}}
+	resource := c.ID
+	if c.Object != nil && c.Object.Constraint != nil {
+		resource = c.Object.Constraint.Resource
+	}
+	part := st.Excerpt(resource, c.ID)
+	if readsAll {
+		return withoutSecrets(part)
+	}
+	return part.Status()
+}
