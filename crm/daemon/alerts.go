@@ -22,8 +22,9 @@ const alertPrefix = "alert-"
 
 // Bounds of alerts. Their agents run beside everything else: nothing waits for them.
 const (
-	maxAlertRuns  = 64   // at a time; the others wait their turn, in order
-	maxAlertQueue = 2000 // that wait; the newest are dropped, and counted
+	maxAlertQueue = 2000 // calls that wait for one recipient; the newest are dropped, and counted
+	maxAlertRuns  = 64   // calls for one recipient that start at once when the node stops
+	alertDrain    = 4 * time.Second
 	alertMemory   = time.Hour
 )
 
@@ -36,11 +37,16 @@ type alerts struct {
 	mu       sync.Mutex
 	sequence uint64 // of the newest event
 	runs     uint64
-	waiting  []alertRun
+	lanes    map[alertLane][]alertRun // the first of each runs, the others wait
 	going    map[string]alertRun
 	trouble  map[string]alertTrouble // by alert
 	dropped  int
 }
+
+// alertLane is whom calls are for. Each gets its calls one after the other, in the order of their numbers, and one that hangs keeps no other waiting.
+type alertLane struct{ alert, path, recipient string }
+
+func laneOf(c alert.Call) alertLane { return alertLane{c.Alert, c.Path, c.Recipient} }
 
 type alertRun struct {
 	id   string
@@ -57,24 +63,64 @@ type alertTrouble struct {
 
 func newAlerts(name string, incarnation uint64, now time.Time, start func(agents.Request) error, ack func(string) error) *alerts {
 	// Numbers grow over restarts, too: more than one event a second in all the life of a process is not to be had.
-	return &alerts{name: name, sequence: uint64(now.Unix()), runs: incarnation, start: start, ack: ack, going: map[string]alertRun{}, trouble: map[string]alertTrouble{}}
+	return &alerts{name: name, sequence: uint64(now.Unix()), runs: incarnation, start: start, ack: ack,
+		lanes: map[alertLane][]alertRun{}, going: map[string]alertRun{}, trouble: map[string]alertTrouble{}}
 }
 
 // tell has the agents called that the configuration has for these events.
 func (a *alerts) tell(c *cib.Configuration, events []alert.Event) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.prune(c.Alerts)
 	for _, e := range events {
 		a.sequence++
 		for _, call := range alert.Calls(c, e, a.sequence, version.Version) {
-			if len(a.waiting) >= maxAlertQueue {
+			lane := laneOf(call)
+			if len(a.lanes[lane]) > maxAlertQueue {
 				a.dropped++
 				continue
 			}
-			a.waiting = append(a.waiting, a.run(call, nil))
+			if a.lanes[lane] = append(a.lanes[lane], a.run(call, nil)); len(a.lanes[lane]) == 1 {
+				a.begin(a.lanes[lane][0])
+			}
 		}
 	}
-	a.next()
+}
+
+// prune forgets the calls that wait for an agent which is not configured any more. The caller holds the lock.
+func (a *alerts) prune(configured []cib.Alert) {
+	for lane := range a.lanes {
+		if !slices.ContainsFunc(configured, func(x cib.Alert) bool { return x.ID == lane.alert && x.Path == lane.path }) {
+			delete(a.lanes, lane)
+		}
+	}
+}
+
+// drain gives the agents a last moment when the node has left: the runner ends them with it.
+func (a *alerts) drain() {
+	for began := time.Now(); time.Since(began) < alertDrain; time.Sleep(alertDrain / 200) {
+		if time.Since(began) > alertDrain/4 {
+			a.flush()
+		}
+		a.mu.Lock()
+		idle := len(a.going) == 0
+		a.mu.Unlock()
+		if idle {
+			return
+		}
+	}
+}
+
+// flush starts the newest of the calls that still wait: out of order is better than never.
+func (a *alerts) flush() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for lane, list := range a.lanes {
+		delete(a.lanes, lane)
+		for _, r := range list[max(1, len(list)-maxAlertRuns):] {
+			a.begin(r)
+		}
+	}
 }
 
 // run gives a call its id. The caller holds the lock.
@@ -83,17 +129,26 @@ func (a *alerts) run(call alert.Call, done chan agents.Result) alertRun {
 	return alertRun{fmt.Sprintf("%s%x", alertPrefix, a.runs), call, done}
 }
 
-// next starts what may start. The caller holds the lock.
-func (a *alerts) next() {
-	for len(a.waiting) > 0 && len(a.going) < maxAlertRuns {
-		r := a.waiting[0]
-		a.waiting = a.waiting[1:]
-		a.going[r.id] = r
-		req := agents.Request{ID: r.id, Resource: alertResource(r.call.Alert), Agent: agents.Ref{Class: agents.ClassAlert, Type: r.call.Path}, Operation: "alert",
-			Timeout: r.call.Timeout, Params: r.call.Env}
-		if err := a.start(req); err != nil {
-			a.ended(agents.Refused(req, agents.StatusError, agents.RCGeneric, err.Error()))
-		}
+// begin starts a run. The caller holds the lock.
+func (a *alerts) begin(r alertRun) {
+	a.going[r.id] = r
+	req := agents.Request{ID: r.id, Resource: alertResource(r.call.Alert), Agent: agents.Ref{Class: agents.ClassAlert, Type: r.call.Path}, Operation: "alert",
+		Timeout: r.call.Timeout, Params: r.call.Env}
+	if err := a.start(req); err != nil {
+		a.ended(agents.Refused(req, agents.StatusError, agents.RCGeneric, err.Error()))
+	}
+}
+
+// next starts what waited for a run that has ended. The caller holds the lock.
+func (a *alerts) next(ended alertRun) {
+	lane := laneOf(ended.call)
+	switch list := a.lanes[lane]; {
+	case len(list) == 0 || list[0].id != ended.id: // a test, or of an alert that is gone
+	case len(list) == 1:
+		delete(a.lanes, lane)
+	default:
+		a.lanes[lane] = list[1:]
+		a.begin(list[1])
 	}
 }
 
@@ -114,7 +169,6 @@ func (a *alerts) finished(r agents.Result) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.ended(r)
-	a.next()
 	return true
 }
 
@@ -125,6 +179,7 @@ func (a *alerts) ended(r agents.Result) {
 		return
 	}
 	delete(a.going, r.ID)
+	defer a.next(run)
 	if run.done != nil {
 		run.done <- r // has room
 	}
@@ -147,7 +202,14 @@ func (a *alerts) ended(r agents.Result) {
 func (a *alerts) late() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return len(a.waiting)
+	return a.waiting()
+}
+
+func (a *alerts) waiting() (n int) {
+	for _, list := range a.lanes {
+		n += len(list) - 1
+	}
+	return n
 }
 
 // warnings says which agents of the configured alerts fail, and how many calls are late.
@@ -163,7 +225,7 @@ func (a *alerts) warnings(now time.Time, configured []cib.Alert) (out []string) 
 	}
 	slices.Sort(out)
 	if a.dropped > 0 {
-		out = append(out, fmt.Sprintf("%d calls of alert agents were dropped on %s: %d of them hang, and %d wait", a.dropped, a.name, len(a.going), len(a.waiting)))
+		out = append(out, fmt.Sprintf("%d calls of alert agents were dropped on %s: %d of them hang, and %d wait", a.dropped, a.name, len(a.going), a.waiting()))
 	}
 	return out
 }
@@ -186,8 +248,9 @@ func (a *alerts) test(ctx context.Context, s *command.State, id string) (api.Ale
 	for _, call := range alert.Calls(&c, e, a.sequence, version.Version) {
 		runs = append(runs, a.run(call, make(chan agents.Result, 1)))
 	}
-	a.waiting = append(runs, a.waiting...) // somebody waits for them
-	a.next()
+	for _, r := range runs {
+		a.begin(r) // somebody waits for them
+	}
 	a.mu.Unlock()
 	reply := api.AlertReply{Node: a.name}
 	for _, r := range runs {

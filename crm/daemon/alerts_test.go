@@ -64,11 +64,11 @@ func TestAlerts_Bounds(t *testing.T) {
 		return nil
 	}, func(string) error { return nil })
 	c := &cib.Configuration{Alerts: []cib.Alert{{ID: "an id with spaces", Path: "/agent"}}}
-	for range maxAlertQueue + maxAlertRuns + 5 {
+	for range maxAlertQueue + 1 + 5 {
 		a.tell(c, []alert.Event{{Kind: alert.Node, Node: "beta", Time: now}})
 	}
-	if len(started) != maxAlertRuns || started[0] != "1000001" || started[1] != "1000002" {
-		t.Errorf("%d started, %v first; want %d in order", len(started), started[:2], maxAlertRuns)
+	if len(started) != 1 || started[0] != "1000001" {
+		t.Errorf("started %v, want the first alone", started)
 	}
 	if w := strings.Join(a.warnings(now, c.Alerts), " "); !strings.Contains(w, "5 calls of alert agents were dropped") {
 		t.Errorf("warnings = %q", w)
@@ -77,11 +77,23 @@ func TestAlerts_Bounds(t *testing.T) {
 		a.finished(agents.Result{ID: id, Status: agents.StatusTimeout, RC: agents.RCGeneric})
 		break
 	}
-	if w := strings.Join(a.warnings(time.Now(), c.Alerts), " "); len(started) != maxAlertRuns+1 || !strings.Contains(w, "has failed 1 times on alpha") {
+	if w := strings.Join(a.warnings(time.Now(), c.Alerts), " "); len(started) != 2 || started[1] != "1000002" || !strings.Contains(w, "has failed 1 times on alpha") {
 		t.Errorf("%d started after one ended, warnings %q", len(started), w)
 	}
 	if w := strings.Join(a.warnings(time.Now(), nil), " "); strings.Contains(w, "has failed") {
 		t.Errorf("warnings of an alert that was deleted: %q", w)
+	}
+	c.Alerts = append(c.Alerts, cib.Alert{ID: "pager", Path: "/pager"})
+	event := []alert.Event{{Kind: alert.Node, Node: "beta", Time: now}}
+	if a.tell(c, event); len(started) != 3 {
+		t.Errorf("started %v: the agent that hangs keeps another one waiting", started)
+	}
+	c.Alerts = c.Alerts[1:]
+	if a.tell(c, event); a.late() != 1 {
+		t.Errorf("%d calls wait, want none of the alert that was deleted", a.late())
+	}
+	if a.flush(); len(started) != 4 {
+		t.Errorf("started %v, want also the one that waited at the end", started)
 	}
 	if a.finished(agents.Result{ID: "web-start"}) {
 		t.Error("the result of another run was taken")

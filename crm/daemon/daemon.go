@@ -178,6 +178,9 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 			if p.cfg.Watchdog.Device != "" && (errors.Is(err, errLeft) || errors.Is(err, errRemoved)) {
 				p.inst.feedWatchdog(0) // it runs nothing that others could want to start
 			}
+			if errors.Is(err, errLeft) {
+				p.inst.alerts.drain()
+			}
 			if errors.Is(err, errLeft) || errors.Is(err, context.Canceled) {
 				return nil
 			}
