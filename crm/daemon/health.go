@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/transport/keyring"
 )
@@ -56,7 +57,7 @@ func (d *instance) health(out *api.Local, alerts []cib.Alert, now time.Time) {
 			warn("the disk of %s is nearly full: %d MiB are free; the node ends when it cannot write its log", d.paths.nodeDir(), h.DiskFree>>20)
 		}
 	}
-	for _, err := range []error{d.checkKeys(), checkConfigFile(d.paths.ConfigFile())} {
+	for _, err := range []error{d.checkKeys(), checkConfigFile(d.paths.ConfigFile()), server.CheckFolder(d.paths.Socket())} {
 		if err != nil {
 			warn("%v", err)
 		}

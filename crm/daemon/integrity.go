@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/integrity"
@@ -59,6 +60,9 @@ func watchFiles(ctx context.Context, p Paths, w *integrity.Watch, log *audit.Log
 		list, err := w.Look(time.Now())
 		if err != nil {
 			logger.Warn("files are not compared", "error", err)
+		}
+		if server.CheckFolder(p.Socket()) != nil {
+			list = append(list, integrity.Change{Path: filepath.Dir(p.Socket()), What: "may be written by everybody"})
 		}
 		bad, err := log.Check()
 		if err != nil {

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -100,12 +102,29 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 			return &limitedConn{Conn: c, err: err}, nil // the door refuses it
 		}
 		admin := slices.Contains(l.admins, id.UID)
+		if !admin {
+			if err := CheckFolder(l.Addr().String()); err != nil {
+				process.close()
+				l.refused.tell(c, finalAnswer(http.StatusConflict, api.Error{Code: api.CodeState, Message: err.Error(), Hint: "tell the administrator of this node"}))
+				continue
+			}
+		}
 		if l.usage.take(holder(id), admin) {
 			return &limitedConn{Conn: c, id: id, process: process, release: func() { l.usage.free(holder(id), admin); process.close() }}, nil
 		}
 		process.close()
 		l.refused.tell(c, busy)
 	}
+}
+
+// CheckFolder returns an error if anybody may put something else in the place of a socket. Administrators still get in then: agents and
+// the repair depend on it.
+func CheckFolder(socket string) error {
+	dir := filepath.Dir(socket)
+	if info, err := os.Stat(dir); err == nil && filepath.IsAbs(dir) && info.Mode()&0o002 != 0 && info.Mode()&os.ModeSticky == 0 {
+		return fmt.Errorf("everybody may write to %s and replace the API socket, so only root is let in: chmod o-w %[1]s", dir)
+	}
+	return nil
 }
 
 // Bounds of what is done for a connection that is not served.

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/api/client"
 )
 
 // Whatever one user holds, others and administrators get in.
@@ -91,4 +92,32 @@ func TestLimitedListener(t *testing.T) {
 		}
 	}
 	t.Error("the place of a closed connection is not free again")
+}
+
+// The folder of the socket is looked at for each new connection.
+func TestListener_OpenFolder(t *testing.T) {
+	dir, err := os.MkdirTemp("", "q") // a socket's name must be short
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	socket := filepath.Join(dir, "s")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f := newFixture(t)
+	f.s.cfg.Policy.Admins = nil
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error)
+	go func() { done <- f.s.Run(ctx, l) }()
+	defer func() { cancel(); <-done }()
+	for _, mode := range []os.FileMode{0o755, 0o777, 0o755} {
+		if err := os.Chmod(dir, mode); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := client.New(socket).Access(ctx, "", "", ""); (err != nil) != (mode == 0o777) {
+			t.Errorf("with mode %o: %v", mode, err)
+		}
+	}
 }
