@@ -62,6 +62,7 @@ func (o *outlook) notices() []notice {
 		}
 	}
 	out = append(out, o.failures()...)
+	out = append(out, o.homeless()...)
 	out = append(out, o.work()...)
 	out = append(out, o.settings()...)
 	slices.SortStableFunc(out, func(a, b notice) int {
@@ -85,6 +86,43 @@ func (o *outlook) quorum() []notice {
 		n.Level, n.Do = levelAct, "Bring back the nodes that are away: look whether they are on and connected. Only if they do not come back: when you have seen"+last
 	}
 	return []notice{n}
+}
+
+// homeless tells of services that are meant to run and do not, where no failure or work under way says why.
+func (o *outlook) homeless() []notice {
+	c := o.cluster
+	if !o.quorate || o.state == nil || len(o.state.Pending) > 0 || slices.ContainsFunc(c.Nodes, func(n *model.Node) bool { return n.Unclean }) {
+		return nil
+	}
+	failed := map[*model.Resource]bool{}
+	for _, f := range c.FailedOps {
+		failed[f.Resource] = true
+	}
+	// missing: of a group the first member that is down counts, since the others follow it, and a clone is there if one instance is.
+	var missing func(r *model.Resource) bool
+	missing = func(r *model.Resource) bool {
+		switch {
+		case !r.Managed || r.Removed || failed[r] || model.ParseRole(r.TargetRole) == model.RoleStopped:
+			return false
+		case r.Kind == cib.Primitive:
+			return len(r.Active) == 0
+		case r.Kind == cib.Group:
+			i := slices.IndexFunc(r.Children, func(m *model.Resource) bool { return len(m.Active) == 0 })
+			return i >= 0 && missing(r.Children[i])
+		}
+		return len(r.Children) > 0 && !slices.ContainsFunc(r.Children, func(x *model.Resource) bool { return !missing(x) })
+	}
+	var ids []string
+	for _, r := range c.Resources {
+		if missing(r) {
+			ids = append(ids, r.ID)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []notice{{Level: levelAct, What: some(ids) + " should run, but cannot start anywhere", Resource: ids[0],
+		Does: "It waits for a node that is allowed and has room, and for what has to run first.", Do: "See what stands in the way: crm explain " + ids[0]}}
 }
 
 // some names at most a few things.
@@ -127,10 +165,16 @@ func (o *outlook) unclean(n *model.Node) notice {
 	}
 	var left []string
 	for _, r := range n.Running {
-		if !r.FenceDevice {
+		switch c := cloneOf(r); {
+		case r.FenceDevice:
+		case c == nil:
 			left = append(left, r.ID)
+		case r.Role == model.RolePromoted: // other instances have their like on the other nodes
+			left = append(left, c.ID+" (promoted)")
 		}
 	}
+	slices.Sort(left)
+	left = slices.Compact(left)
 	elsewhere := ""
 	if len(left) > 0 {
 		elsewhere = ": " + some(left)

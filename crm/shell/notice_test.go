@@ -122,3 +122,16 @@ func TestTop(t *testing.T) {
 		}
 	}
 }
+
+// A service that no node may run is down as much as one that failed.
+func TestNotices_Homeless(t *testing.T) {
+	t.Parallel()
+	o := lostNode()
+	if n := o.notices()[0]; n.Level != levelAct || n.Resource != "web" || !strings.Contains(n.Do, "crm explain web") {
+		t.Errorf("first of all %+v, want the service that does not run", n)
+	}
+	o.cluster.Resources[0].TargetRole = "Stopped"
+	if list := o.homeless(); list != nil {
+		t.Errorf("of a service that was stopped: %+v", list)
+	}
+}

@@ -531,10 +531,7 @@ func (p *printer) primitive(r *model.Resource, name string, node *model.Node) st
 	if p.o.Pending {
 		pending = pendingWord(r.PendingTask)
 	}
-	state := r.Role
-	if state == model.RoleStarted && promotable(r) {
-		state = model.RoleUnpromoted
-	}
+	state := Role(r)
 	switch {
 	case r.Failed && r.Role > model.RoleUnpromoted:
 		b.WriteString("FAILED " + r.Role.String())

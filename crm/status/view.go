@@ -27,6 +27,14 @@ func ViewNode(n *model.Node) api.Node {
 	return v
 }
 
+// Role is the role of a primitive as it is shown: a promotable one that was merely started is unpromoted.
+func Role(r *model.Resource) model.Role {
+	if r.Role == model.RoleStarted && promotable(r) {
+		return model.RoleUnpromoted
+	}
+	return r.Role
+}
+
 // ViewResource is a resource as programs see it, with those in it.
 func ViewResource(r *model.Resource) api.Resource {
 	v := api.Resource{ID: r.ID, Kind: r.Kind.String(), Managed: r.Managed, Failed: r.Failed, Degraded: r.Degraded, Blocked: r.Blocked, Removed: r.Removed, Pending: r.PendingTask}
@@ -35,7 +43,7 @@ func ViewResource(r *model.Resource) api.Resource {
 		if r.Provider != "" {
 			v.Agent = r.Class + ":" + r.Provider + ":" + r.Type
 		}
-		v.Role = r.Role.String()
+		v.Role = Role(r).String()
 		for _, n := range r.Active {
 			v.Nodes = append(v.Nodes, n.Name)
 		}
