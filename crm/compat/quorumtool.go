@@ -14,11 +14,13 @@ import (
 func quorumTool(stdio IO, args []string) int {
 	f := &frame{"corosync-quorumtool", "show the votes and whether there is quorum", stdio}
 	list, address, hex, refused, order := false, false, false, "", ""
+	device := false
 	refuse := func(what string) func(string) error { return func(string) error { refused = what; return nil } }
 	rest, code, done := f.parse(args, []option{
 		{short: 's', help: "the state of quorum (default)", set: func(string) error { list = false; return nil }},
 		{short: 'l', help: "the nodes only", set: flag(&list)},
 		{short: 'i', help: "addresses instead of names", set: flag(&address)},
+		{short: 'p', help: "for programs: with the column Qdevice, which they expect", set: flag(&device)},
 		{short: 'H', help: "ids in hexadecimal", set: flag(&hex)},
 		{short: 'o', value: true, arg: "ORDER", help: "a, i: by id (default), n: by name", set: text(&order)},
 		{short: 'v', value: true, arg: "VOTES", help: "not served: each voter has one vote", set: refuse("each voter has one vote: the setting \"voter\" of a node takes it away")},
@@ -40,6 +42,7 @@ func quorumTool(stdio IO, args []string) int {
 	}
 	defer end()
 	q := votesOf(c, l)
+	q.device = device
 	if order == "n" {
 		slices.SortStableFunc(q.members, func(a, b voteMember) int { return strings.Compare(a.name, b.name) })
 	}
@@ -68,6 +71,7 @@ type votes struct {
 	expected int
 	quorate  bool
 	members  []voteMember
+	device   bool // the table has a column for the quorum device, of which none is registered (NR)
 }
 
 func votesOf(c *cluster, l *api.Local) votes {
@@ -144,7 +148,11 @@ func (q votes) first() uint16 {
 
 func (q votes) table(address, hex bool) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Membership information\n----------------------\n%10s %10s %s\n", "Nodeid", "Votes", "Name")
+	head, cell := "", ""
+	if q.device {
+		head, cell = "   Qdevice ", "        NR "
+	}
+	fmt.Fprintf(&b, "Membership information\n----------------------\n%10s %10s %s\n", "Nodeid", "Votes", head+"Name")
 	for _, m := range q.members {
 		id, name := fmt.Sprint(m.id), m.name
 		if hex {
@@ -156,7 +164,7 @@ func (q votes) table(address, hex bool) string {
 		if m.local {
 			name += " (local)"
 		}
-		fmt.Fprintf(&b, "%10s %10d %s\n", id, m.votes, name)
+		fmt.Fprintf(&b, "%10s %10d %s\n", id, m.votes, cell+name)
 	}
 	return b.String()
 }

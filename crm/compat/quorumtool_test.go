@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -36,6 +37,11 @@ Flags:            Quorate
          2          1 n2 (local)
          4          0 n4
 `
+	parsable := q
+	parsable.device = true
+	if got := parsable.table(false, false); !strings.Contains(got, "Votes    Qdevice Name\n") || !strings.Contains(got, "1         NR ") {
+		t.Errorf("-p:\n%s", got)
+	}
 	if got := q.table(true, false); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
