@@ -212,3 +212,28 @@ func TestTwoNodes_Recover(t *testing.T) {
 		w.lit(a)
 	})
 }
+
+// The survivor comes back from a copy in which it is the only voter. It borrows what it has lost from the other one (I9), and tells that one no
+// read index before it knows what is committed (I5).
+func TestTwoNodes_SurvivorFromCopy(t *testing.T) {
+	scripted(t, func(w *world) {
+		a, b := w.pair()
+		w.dark(b)
+		w.run(w.now + 10*time.Second)
+		for _, c := range w.clients {
+			c.stopped = true
+		}
+		old := a.disk.Image()
+		w.run(w.now + time.Second)
+		w.lit(b)
+		for end := w.now + 20*time.Second; (b.proc == nil || !b.proc.joined || !w.sameLogs()) && w.now < end && w.run(w.now+100*time.Microsecond); {
+		}
+		w.dark(a)
+		w.dark(b)
+		w.want(a.disk.Copy(old) == nil, "the copy cannot be put back")
+		a.diskLost = true
+		w.lit(a)
+		w.lit(b)
+		w.regain("the folder was copied back")
+	})
+}

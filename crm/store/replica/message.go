@@ -19,7 +19,7 @@ type SnapshotMessage struct {
 // With gives the whole message, with the newest stored snapshot. Neither argument nor result may be changed.
 func (s SnapshotMessage) With(snapshot *raftpb.Snapshot) *raftpb.Message {
 	m := s.message
-	return &raftpb.Message{Type: m.Type, To: m.To, From: m.From, Term: m.Term, Snapshot: snapshot}
+	return &raftpb.Message{Type: m.Type, To: m.To, From: m.From, Term: m.Term, Context: m.Context, Snapshot: snapshot}
 }
 
 // Step takes a message from a peer. An error says why it was not taken; nothing needs to be done about it.
@@ -40,6 +40,9 @@ func (r *Replica) Step(now membership.Instant, m *raftpb.Message) error {
 			r.stepStanding(m)
 			return nil
 		}
+		if isLent(m) {
+			return r.takeLent(m)
+		}
 		r.trust.touched[from] = r.now
 		if r.trust.standing == overruled || r.trust.standing >= behind && r.conflicts(m) {
 			r.overruled(m)
@@ -55,6 +58,12 @@ func (r *Replica) Step(now membership.Instant, m *raftpb.Message) error {
 		if t := m.GetType(); (t == raftpb.MsgProp || t == raftpb.MsgReadIndex) && r.role.State != Leader {
 			// Raft would forward it again under its first sender's name. One hop is enough, the sender
 			// learns of the change of leader itself, and so a message always comes from the peer that it names.
+			return nil
+		}
+		if m.GetType() == raftpb.MsgReadIndex && !r.mayRead() && len(r.conf.GetVoters()) == 1 {
+			if len(r.early) < maxEarlyReads {
+				r.early = append(r.early, m)
+			}
 			return nil
 		}
 		r.observeMessage(m)

@@ -142,6 +142,7 @@ func (r *Replica) ready(out *Output) (err error) {
 		}
 	}
 	r.refresh()
+	r.earlyReads()
 	for _, m := range r.outbox {
 		if m.GetType() != MsgStanding && r.trust.standing != overruled && (r.refused[membership.RaftID(m.GetTo())] != nil || m.GetTo() == phantom || !r.passes(m, true)) {
 			continue

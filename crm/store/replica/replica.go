@@ -84,6 +84,7 @@ type Replica struct {
 	saved   []*raftpb.Message // to be delivered when the save under way is done
 	install *raftpb.Snapshot  // in the save under way
 	outbox  []*raftpb.Message
+	early   []*raftpb.Message // reads of other members that wait for mayRead
 	restore *raftpb.Snapshot
 
 	durable struct{ term, last uint64 } // what is known to be saved
@@ -305,7 +306,7 @@ func (r *Replica) NextTick() (membership.Instant, bool) {
 	if len(r.reads) > 0 {
 		next = min(next, r.reads[0].at.Add(r.cfg.RequestTimeout))
 	}
-	if t := &r.trust; t.standing == asking || t.standing == doubted {
+	if t := &r.trust; t.standing == asking || t.standing == doubted || r.borrows() {
 		next = min(next, t.askAt)
 	}
 	if t := &r.trust; t.standing == asking || t.brief {

@@ -247,6 +247,26 @@ func TestOldCopy(t *testing.T) {
 			whole(t, c, "all are there")
 		})
 	}
+	for _, snapshots := range []uint64{10, 1000} {
+		t.Run(fmt.Sprintf("the only voter, a snapshot after %d entries", snapshots), func(t *testing.T) {
+			cryptotest.SetGlobalRandom(t, 8)
+			c := newCluster(t, 8, func(cfg *replica.Config) { cfg.SnapshotEntries, cfg.KeepEntries = snapshots, 2 })
+			c.grow(1)
+			voter := c.node(1)
+			c.add(2, false)
+			c.change(voter, replica.Change{Kind: replica.AddLearner, ID: 2})
+			c.mustPropose(voter, "before the copy")
+			old := voter.disk.Image()
+			for i := range 25 {
+				c.mustPropose(voter, fmt.Sprint("write ", i))
+			}
+			c.wait("all have it", 10*time.Second, c.settled)
+			c.crash(voter)
+			voter.disk.Copy(old)
+			c.start(voter)
+			whole(t, c, "it has the log of the other member")
+		})
+	}
 	t.Run("two disks were set back, and the third is there", func(t *testing.T) {
 		c, old := start(t)
 		for _, n := range c.nodes {

@@ -174,6 +174,22 @@ func (r *Replica) flush(all bool) {
 // waits for that itself, but not where this is the only voter.
 func (r *Replica) mayRead() bool { return r.role.State != Leader || r.role.Acting }
 
+// maxEarlyReads bounds the reads of other members that wait for that: some for each. Beyond it they are as if lost.
+const maxEarlyReads = 1024
+
+// earlyReads hands them to raft when it is time. Their senders ask again when another member leads.
+func (r *Replica) earlyReads() {
+	if !r.mayRead() {
+		return
+	}
+	for _, m := range r.early {
+		if r.role.State == Leader {
+			_ = r.rn.Step(m) // a leader refuses no read
+		}
+	}
+	r.early = nil
+}
+
 func (r *Replica) readContext() []byte {
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, readContextLen), uint64(r.cfg.ID))
 	b = binary.BigEndian.AppendUint64(b, uint64(r.cfg.Incarnation))

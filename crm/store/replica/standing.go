@@ -71,6 +71,7 @@ const MsgStanding = raftpb.MessageType(100)
 const (
 	kindQuestion = 1
 	kindAnswer   = 2
+	kindBorrow   = 3 // see borrow
 	askAgain     = 200 * time.Millisecond
 )
 
@@ -81,6 +82,7 @@ type trust struct {
 	askAt     membership.Instant
 	heard     map[membership.RaftID]witness
 	debt      position                                 // what it must not miss
+	lender    membership.RaftID                        // a member without a vote that has it, where no voter does; 0 = none
 	brief     bool                                     // that is so only until the time when a process that was asking goes on
 	unsealed  bool                                     // the storage knows of the doubt
 	barring   bool                                     // the save under way gives up votes
@@ -201,6 +203,10 @@ func (r *Replica) stepStanding(m *raftpb.Message) {
 	}
 	delete(r.refused, from) // it knows that it has to be careful
 	run := binary.BigEndian.Uint64(context[1:])
+	if context[0] == kindBorrow {
+		r.lend(m)
+		return
+	}
 	if context[0] == kindQuestion {
 		lost := r.hasLost(from, m.GetTerm(), m.GetIndex())
 		if r.role.State == Leader {
@@ -257,6 +263,7 @@ func (r *Replica) settle() (*Save, error) {
 		if r.caughtUp() {
 			r.proven()
 		}
+		r.borrow()
 	}
 	return nil, nil
 }
@@ -272,7 +279,7 @@ func (r *Replica) unsettled() bool {
 	case t.standing == doubted:
 		return r.now >= t.askAt || !r.saving && r.informed()
 	case t.standing == behind:
-		return r.caughtUp()
+		return r.caughtUp() || r.borrows() && r.now >= t.askAt
 	}
 	return false
 }
@@ -353,6 +360,7 @@ func (r *Replica) barVotes() (*Save, error) {
 			t.debt = w.end
 		}
 	}
+	t.lender = r.lender()
 	if vote == 0 {
 		vote = uint64(r.cfg.ID)
 	}
