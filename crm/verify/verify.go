@@ -116,10 +116,9 @@ func noFencing(doc *cib.Document) []cib.Problem {
 		}
 	})
 	devices = devices || cib.IsTrue(cib.EffectiveProperty(doc, "have-watchdog"))
-	if watchdog := cib.EffectiveProperty(doc, "fencing-watchdog-timeout"); watchdog != "" {
-		if ms, err := cib.ParseInterval(watchdog); err == nil && ms > 0 {
-			devices = true
-		}
+	watchdog := strings.TrimSpace(cib.EffectiveProperty(doc, "fencing-watchdog-timeout"))
+	if ms, err := cib.ParseInterval(watchdog); err == nil && ms > 0 || strings.HasPrefix(watchdog, "-") {
+		devices = true
 	}
 	if !resources || devices {
 		return nil

@@ -57,6 +57,7 @@ func TestProblems(t *testing.T) {
 		want       []string
 	}{
 		{"fine", off + "primitive a ocf:test:Known params ip=1 op start timeout=20s interval=0 op monitor interval=10s timeout=10s", nil},
+		{"watchdogs that say their own time", "property fencing-watchdog-timeout=-1\nprimitive a lsb:x", nil},
 		{"no fencing", "primitive a lsb:x", []string{"error: cluster properties: there are resources and no fencing device: none of them would be started; define a device (primitive NAME stonith:AGENT ...), or accept the risk with \"property fencing-enabled=false\""}},
 		{"unknown agent", off + "primitive a ocf:test:None", []string{"error: primitive a: there is no agent ocf:test:None; \"crm ra list ocf\" lists those of this node"}},
 		{"unknown agent with a neighbour", off + "primitive a ocf:test:Knwon", []string{"error: primitive a: there is no agent ocf:test:Knwon; did you mean ocf:test:Known? \"crm ra list ocf\" lists those of this node"}},
