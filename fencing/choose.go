@@ -105,7 +105,7 @@ func Plan(s Subject, devices []Device, topology Topology) (levels [][]string, no
 		case k == Ask:
 			ask = append(ask, []string{devices[i].ID})
 		default:
-			notes = append(notes, "device "+devices[i].ID+" does not know "+s.Target)
+			notes = append(notes, "device "+devices[i].ID+" "+devices[i].whyNot(s.Target))
 		}
 	}
 	return append(levels, ask...), notes
@@ -121,7 +121,7 @@ func planned(target string, devices []Device, listed [][]string) (levels [][]str
 				notes = append(notes, "device "+id+" of the topology does not exist or is disabled")
 				ok = false
 			} else if k, _ := devices[at].Knows(target); k == No {
-				notes = append(notes, "device "+id+" of the topology does not know "+target)
+				notes = append(notes, "device "+id+" of the topology "+devices[at].whyNot(target))
 				ok = false
 			}
 		}

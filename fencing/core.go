@@ -49,8 +49,10 @@ type Order struct {
 	Random uint64
 	// Own says that the target is the very node that carries the order out. It does not live to switch itself on again.
 	Own bool
-	// Alone says that this node has no quorum. Then the target's watchdog proves nothing: it may go on as well as this one.
+	// Alone says that there is no quorum without the target. Then its watchdog proves nothing: it may go on as well as this node.
 	Alone bool
+	// Level is the first that is tried: Answer.Next of a success that turned out to be none.
+	Level int
 }
 
 // Run asks for one operation of a device. The device is named by its id: parameters and passwords are put in
@@ -106,6 +108,10 @@ type Answer struct {
 	// Devices that confirmed, in order; Unverified are those of them whose word alone counts, since nothing says whether a
 	// plug is off.
 	Devices, Unverified []string
+	// RunsOn: those devices leave the machine running.
+	RunsOn bool
+	// Next is the level after the one that confirmed; 0 = there is none.
+	Next int
 	// Problems says what went wrong on the way, also when the end was good.
 	Problems       []string
 	Started, Ended Instant
@@ -280,8 +286,8 @@ func (c *Core) Start(o Order, now Instant) {
 		timeout = DefaultTimeout
 	}
 	j := &job{id: o.ID, orders: []string{o.ID}, target: o.Target, action: o.Action, timeout: min(timeout, MaxTimeout), started: c.now,
-		levels: levels, notBefore: c.now, own: o.Own}
-	if o.Action != On && o.Delay >= 0 {
+		levels: levels, level: min(o.Level, len(levels)-1), notBefore: c.now, own: o.Own}
+	if o.Action != On && o.Delay >= 0 && j.level == 0 {
 		wait := o.Delay
 		// Only the first device delays: the delay is there to win or lose a race, not to slow the way out.
 		if d := c.device(levels[0][0]); d != nil {
@@ -635,8 +641,10 @@ func (c *Core) end(j *job, ok bool) {
 	a := Answer{Orders: j.orders, Target: j.target, Action: j.action, OK: ok, Late: j.cancelled,
 		Problems: j.problems, Started: j.started, Ended: c.now}
 	if ok {
-		a.Devices = j.devices
+		a.Devices, a.RunsOn, a.Next = j.devices, true, (j.level+1)%len(j.levels)
 		for _, id := range j.devices {
+			d := c.device(id)
+			a.RunsOn = a.RunsOn && d != nil && (d.Fabric || d.Unfences)
 			if !slices.ContainsFunc(j.steps, func(s step) bool { return s.device == id && s.verify }) {
 				a.Unverified = append(a.Unverified, id)
 			}

@@ -91,12 +91,16 @@ type Device struct {
 	// Hosts are the nodes of pcmk_host_list; Ports what the device calls nodes.
 	Hosts []string
 	Ports []Port
+	// Unguarded are nodes on which the device has no effect that can be relied on, whatever it says: it needs their watchdog.
+	Unguarded []string
 	// Argument is the parameter that names the plug to the agent; "" = none.
 	Argument string
 	// NoReboot: the agent can't reboot, or a reboot is to be an off: the device switches off, and not on again.
 	NoReboot bool
 	// Verifies: the agent says whether a plug is on. Cycles: its own reboot is to be used all the same.
 	Verifies, Cycles bool
+	// Fabric: it takes away the way to a disk or network, and the machine runs on.
+	Fabric bool
 	// Unfences, OnTarget: as in Capabilities.
 	Unfences, OnTarget bool
 	// Elapsed, when not 0, says that nothing is to be done but to wait: so long after the order began the hosts have been reset by
@@ -164,7 +168,7 @@ func (d *Device) tries(a Action) Tries {
 // a fixed order.
 func ParseDevice(id string, params map[string]string, can Capabilities) (Device, []string) {
 	d := Device{ID: id, NoReboot: can.NoReboot, Verifies: can.Status, Limit: 1, Argument: can.Argument,
-		Unfences: can.Unfences, OnTarget: can.OnTarget}
+		Fabric: can.NoReboot && can.Status, Unfences: can.Unfences, OnTarget: can.OnTarget}
 	var problems []string
 	problem := func(name, format string, args ...any) {
 		problems = append(problems, fmt.Sprintf("%s of %s: %s", name, id, fmt.Sprintf(format, args...)))
@@ -346,6 +350,9 @@ func (d *Device) Knows(target string) (Knowledge, string) {
 			break
 		}
 	}
+	if slices.Contains(d.Unguarded, target) {
+		return No, port
+	}
 	switch d.Check {
 	case CheckNone:
 		return Yes, port
@@ -356,6 +363,14 @@ func (d *Device) Knows(target string) (Knowledge, string) {
 		return Yes, port
 	}
 	return No, port
+}
+
+// whyNot says why the device cannot fence the target, to follow its name.
+func (d *Device) whyNot(target string) string {
+	if slices.Contains(d.Unguarded, target) {
+		return "needs an armed watchdog that goes by the shared disk, and " + target + " has reported none"
+	}
+	return "does not know " + target
 }
 
 // question is what the agent is asked to find out whether it knows a node.

@@ -14,7 +14,7 @@ import (
 
 const fenceDiskMetadata = `<?xml version="1.0"?>
 <resource-agent name="fence_disk" shortdesc="Fencing by a message on a shared disk">
-<longdesc>fence_disk leaves a node the message that it has to end, in its slot on a shared block device, and waits until it has: by the message, or by its watchdog when it cannot read the device any more. Each node must watch the device ([watchdog] disk in quorated.toml, or sbd). Devices of sbd are used as they are.</longdesc>
+<longdesc>fence_disk leaves a node the message that it has to end, in its slot on a shared block device, and waits until it has: by the message, or by its watchdog when it cannot read the device any more. Each node must watch the device ([watchdog] disk in quorated.toml). Devices of sbd are used as they are.</longdesc>
 <vendor-url></vendor-url>
 <parameters>
 <parameter name="action" unique="0" required="1"><getopt mixed="-o, --action=[action]"/><content type="string" default="reboot"/><shortdesc lang="en">Fencing action</shortdesc></parameter>

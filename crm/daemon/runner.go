@@ -122,7 +122,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	}
 	defer auditLog.Close()
 	records.Log = auditLog
-	keeper := cfg.Watchdog.keeper(launcher, log.Named("watchdog"))
+	keeper := cfg.Watchdog.keeper(p, launcher, log.Named("watchdog"))
 	run, err := newRunner(p, cfg, launcher, records, keeper, log)
 	if err != nil {
 		return err

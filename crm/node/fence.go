@@ -26,8 +26,6 @@ const (
 	metadataPause = time.Minute
 	// fencePlugOff is the exit code with which an agent says that a plug is off when it is asked for the status.
 	fencePlugOff agents.ExitCode = 2
-	// doubtPause is how often it is looked whether a target has fallen silent.
-	doubtPause = 50 * time.Millisecond
 )
 
 // fencer carries out the fencings that the log hands to this node, and tells the leader who should carry one out. The
@@ -61,13 +59,7 @@ type fenceOrder struct {
 	cancelled bool                   // nobody waits for it any more
 	contact   []command.Contact      // with the target, when it was handed over
 	doubt     *fenceDoubt
-}
-
-// fenceDoubt holds back a success that only the device's word stands for, while the target is still heard.
-type fenceDoubt struct {
-	answer  fencing.Answer
-	running membership.Incarnation // of the target
-	until   membership.Instant     // a machine that is off is silent by then
+	belied    fencing.Answer // the newest success that the target has outlived, with all problems until then
 }
 
 // fenceKind is what is known of a type of fence agents.
@@ -182,6 +174,7 @@ func (f *fencer) parsed(but func(*verify.FenceDevice) bool) []fencing.Device {
 		}
 		device, _ := fencing.ParseDevice(d.ID, d.Params, can) // the shell tells of problems when they are written
 		device.Unfences = device.Unfences || d.Provides
+		device.Unguarded = command.Unguarded(f.n.con.state, d.Agent.Type)
 		device.Version = d.Agent.String() + " " + paramsDigest(d.Params)
 		list = append(list, device)
 	}
@@ -237,7 +230,7 @@ func (f *fencer) do(p command.Pending) {
 		return
 	}
 	f.n.note(Warn, "fencing", "target", p.Target, "action", p.FenceOp, "reason", p.Reason)
-	f.orders[id] = &fenceOrder{p: p, running: f.running(p.Target), contact: f.n.mem.contact(p.Target)}
+	f.orders[id] = &fenceOrder{p: p, running: f.peer(p.Target).Incarnation, contact: f.n.mem.contact(p.Target)}
 	f.learn()
 	f.begin()
 }
@@ -272,7 +265,8 @@ func (f *fencer) begin() {
 		}
 		f.asked++
 		f.core.Start(fencing.Order{ID: id, Target: o.p.Target, Action: fencing.Action(o.p.FenceOp),
-			Timeout: time.Duration(timeout) * time.Millisecond, Delay: fenceDelay(&o.p), Own: strings.EqualFold(o.p.Target, f.n.cfg.Name), Alone: f.n.votes.ordered(o.p.ID),
+			Timeout: time.Duration(timeout) * time.Millisecond, Delay: fenceDelay(&o.p), Own: strings.EqualFold(o.p.Target, f.n.cfg.Name),
+			Alone: f.n.votes.oneOfTwo(o.p.Target), Level: o.belied.Next,
 			// The incarnation was drawn at random by who started this process.
 			Random: mix(uint64(f.n.cfg.Incarnation) + f.asked)}, f.n.now)
 	}
@@ -317,9 +311,9 @@ func (f *fencer) tick() {
 		}
 		f.complete()
 	}
+	f.doubts()
 	f.begin()
 	f.core.Tick(f.n.now)
-	f.doubts()
 	f.output()
 }
 
@@ -386,70 +380,10 @@ func (f *fencer) output() {
 		f.output()
 	}
 	if len(f.core.Busy()) == 0 {
-		maps.DeleteFunc(f.orders, func(_ string, o *fenceOrder) bool { return o.cancelled })
+		maps.DeleteFunc(f.orders, func(_ string, o *fenceOrder) bool { return o.cancelled && o.doubt == nil })
 		clear(f.runs) // of a runner that never answered
 	}
 	f.forget()
-}
-
-// doubted holds an answer back when the target is heard, and nothing but the word of a device says that it is off.
-func (f *fencer) doubted(o *fenceOrder, a fencing.Answer) bool {
-	running, heard := f.heard(o.p.Target)
-	if !a.OK || a.Late || !a.Action.Confirms() || len(a.Unverified) == 0 || !heard {
-		return false
-	}
-	o.doubt = &fenceDoubt{answer: a, running: running, until: f.n.now.Add(3 * f.n.mem.timing.Dead)}
-	return true
-}
-
-// heard reports whether a node is there, and as which process. This one is: what is told to a node that was switched off reaches nobody.
-func (f *fencer) heard(name string) (membership.Incarnation, bool) {
-	if name == f.n.cfg.Name {
-		return f.n.cfg.Incarnation, true
-	}
-	mem := f.n.con.state.Member(name)
-	if mem == nil {
-		return 0, false
-	}
-	view := f.n.mem.core.View()
-	p, ok := view.Member(membership.NodeID(mem.NodeID))
-	return p.Incarnation, ok && here(p.State)
-}
-
-// running is the process of a node that was heard last.
-func (f *fencer) running(name string) membership.Incarnation {
-	mem := f.n.con.state.Member(name)
-	if mem == nil {
-		return 0
-	}
-	view := f.n.mem.core.View()
-	p, _ := view.Member(membership.NodeID(mem.NodeID))
-	return p.Incarnation
-}
-
-// doubts tells the answers that were held back: as successes once the target is silent, or runs anew; as failures when it goes on.
-func (f *fencer) doubts() {
-	for _, id := range slices.Sorted(maps.Keys(f.orders)) {
-		o := f.orders[id]
-		if o.doubt == nil {
-			continue
-		}
-		a := o.doubt.answer
-		running, heard := f.heard(o.p.Target)
-		switch {
-		case !heard || running != o.doubt.running:
-			a.Late = o.cancelled
-		case f.n.now >= o.doubt.until && !o.cancelled:
-			a.OK, a.Devices = false, nil
-			a.Problems = append(a.Problems, fmt.Sprintf("%s confirmed off, but %s is still heard", strings.Join(a.Unverified, ","), o.p.Target))
-		case !o.cancelled:
-			continue
-		}
-		delete(f.orders, id)
-		if !o.cancelled || a.Late {
-			f.finish(o, a)
-		}
-	}
 }
 
 // fenceParams are the parameters of a run. What the administrator wrote for the plug stays, except "dynamic".
@@ -547,9 +481,9 @@ func fenceResult(run *fencing.Run, r *agents.Result) fencing.Result {
 
 // finish reports what came of an order.
 func (f *fencer) finish(o *fenceOrder, a fencing.Answer) {
-	problems := a.Problems
+	problems := slices.Concat(o.belied.Problems, a.Problems)
 	if a.OK && a.Action.Confirms() && len(a.Unverified) > 0 {
-		problems = append(slices.Clone(problems), "not verified: "+strings.Join(a.Unverified, ",")+" cannot tell whether a node is off")
+		problems = append(problems, "not verified: "+strings.Join(a.Unverified, ",")+" cannot tell whether a node is off")
 	}
 	detail := told(problems)
 	res := command.Result{Status: int(agents.StatusDone), ExitReason: agents.CleanLine(detail, agents.MaxReason), LastChange: f.n.wall.Unix(),

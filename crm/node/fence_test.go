@@ -322,8 +322,8 @@ func TestFencing_OnlineOnce(t *testing.T) {
 	}
 }
 
-// A device that lies: the node is there after its fencing. One that cannot say whether a plug is off is found out by the
-// heartbeats that go on. One that lies even when it is asked is believed; then the node's process ends and is not admitted again.
+// The node is there after its fencing. A device that lies is found out by the heartbeats that go on, also when it lies about the status, and the next one
+// is tried. One that only takes away the way to a disk is believed; then the node's process ends and is not admitted again.
 func TestFencing_StillThere(t *testing.T) {
 	terminate := func(h *harness) *process {
 		h.run(30*time.Second, h.settled)
@@ -348,14 +348,25 @@ func TestFencing_StillThere(t *testing.T) {
 		}
 	}
 
-	h = newHarness(t, 3, "", primitive("power", ""), "")
-	h.metadata["fence_x"] = strings.Replace(harnessMetadata, `<action name="reboot"/>`, `<action name="reboot"/><action name="status"/>`, 1)
-	h.fence = func(_ string, req agents.Request) (agents.Result, time.Duration) {
-		if req.Operation == agents.OpStatus {
-			return agents.Result{RC: fencePlugOff}, hop
+	saysOff := func(actions string) *harness {
+		h := newHarness(t, 3, "", primitive("power", "")+primitive("spare", ""), "")
+		h.metadata["fence_x"] = strings.Replace(harnessMetadata, `<action name="reboot"/>`, actions+`<action name="status"/>`, 1)
+		h.fence = func(_ string, req agents.Request) (agents.Result, time.Duration) {
+			if req.Operation == agents.OpStatus {
+				return agents.Result{RC: fencePlugOff}, hop
+			}
+			return agents.Result{}, hop
 		}
-		return agents.Result{}, hop
+		return h
 	}
+	h = saysOff(`<action name="reboot"/>`)
+	victim = terminate(h)
+	heard := " confirmed off, but " + victim.name + " is still heard"
+	if list := h.history(); victim.err != nil || len(list) == 0 || list[0].OK || list[0].Detail != "power"+heard+"; spare"+heard {
+		t.Errorf("the victim ended with %v; history %+v", victim.err, list)
+	}
+
+	h = saysOff("")
 	if victim := terminate(h); !errors.Is(victim.err, ErrFenced) || len(h.history()) != 1 {
 		t.Errorf("the victim ended with %v after runs %q, want ErrFenced and one fencing", victim.err, h.runs)
 	}
@@ -544,6 +555,25 @@ func TestFencing_TwoNodesSlowly(t *testing.T) {
 		h.run(12*time.Second, nil)
 		if (rc != agents.RCOK) != p.n.Alone() {
 			t.Errorf("code %d: Alone() = %v after the fencing", rc, p.n.Alone())
+		}
+	}
+}
+
+// A message on the shared disk proves nothing about a node that has not reported a watchdog which goes by that disk.
+func TestFencing_DiskWithoutWatchdog(t *testing.T) {
+	for _, guard := range []command.Guard{{}, {Within: time.Minute}, {Within: time.Minute, Disk: true}} {
+		h := newHarness(t, 3, "", strings.Replace(primitive("pill", ""), "fence_x", command.DiskAgent, 1), "")
+		h.run(30*time.Second, h.settled)
+		victim := h.follower()
+		victim.dead = true
+		now, wall := h.clock()
+		if _, err := h.leader().n.Propose(now, wall, &command.Entry{Kind: command.KindAttributes, Actor: "cluster",
+			Attributes: []command.Attribute{{Node: victim.name, Name: command.WatchdogAttribute, Value: guard.String()}}}); err != nil {
+			t.Fatal(err)
+		}
+		h.run(30*time.Second, func() bool { return len(h.history()) > 0 })
+		if f := h.history()[0]; f.OK != guard.Disk || strings.Contains(f.Detail, "has reported none") == guard.Disk {
+			t.Errorf("report %q: history %+v", guard, f)
 		}
 	}
 }

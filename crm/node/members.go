@@ -401,6 +401,10 @@ func (m *members) look() []controller.NodeView {
 			Left: p.State == membership.Left, Leaving: p.Leaving, Incarnation: uint64(p.Incarnation), Boot: p.Boot,
 			Feature: m.levels[p.Node]})
 	}
+	for i := range out {
+		v := &out[i]
+		v.Reachable = v.Reachable && !m.n.self.awaits(v.Name, v.Incarnation, v.Boot)
+	}
 	return out
 }
 

@@ -3,11 +3,11 @@ package node
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
+	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"
 	"github.com/quorate/quorate/membership"
 )
@@ -21,20 +21,40 @@ import (
 // T after that: 2T after any moment at which the others may begin to wait. That is what the node reports, and what they wait for. No
 // clock is compared with that of another machine; only rates count (clockError).
 //
+// A process gets its first lease before it joins, and the leader waits for its report (awaits): else a node that is lost in between could
+// be recovered from by nothing but the word of an administrator.
+//
 // A node whose storage hangs gets no lease, nor does one whose loop stands still.
 type selfFence struct {
 	n       *Node
-	id      replica.RequestID // read that is under way
+	reads   []leaseRead // under way, oldest first
 	asked   membership.Instant
 	until   membership.Instant // the end of the present lease; 0 = there was none
-	armed   bool               // the watchdog runs, and resets the machine when the cluster is gone
-	noted   bool
+	armed   bool               // the watchdog runs
 	told    membership.Instant // when the report was proposed last
 	saving  membership.Instant // since when a save is out
 	isSaved bool               // none is
+
+	comers map[string]comer // by name
+}
+
+// leaseRead is a question for a lease.
+type leaseRead struct {
+	id replica.RequestID
+	at membership.Instant
+}
+
+// comer is a process that this node, as the leader, could have let join since then.
+type comer struct {
+	process uint64
+	since   membership.Instant
 }
 
 const (
+	// maxLeaseReads is how many questions wait for their answers: on slow links the next is due before one comes.
+	maxLeaseReads = 32
+	// reportPatience is how long a process is kept from joining for want of its report. One that has no watchdog makes none.
+	reportPatience = 3 * time.Second
 	// clockError is the part by which the others wait longer, for clocks that run at another rate: 0.5 %, some ten times what
 	// quartz clocks are off.
 	clockError = 200
@@ -45,7 +65,7 @@ const (
 	MaxSave = 20 * time.Second
 )
 
-func (g *selfFence) init(n *Node) { g.n, g.isSaved = n, true }
+func (g *selfFence) init(n *Node) { g.n, g.isSaved, g.comers = n, true, map[string]comer{} }
 
 // time is that of the watchdog; 0 = this node has none.
 func (g *selfFence) time() time.Duration { return g.n.cfg.Watchdog }
@@ -71,13 +91,25 @@ func (g *selfFence) tick() {
 	if g.time() <= 0 {
 		return
 	}
-	if n.now >= g.asked.Add(g.every()) && n.con.role.Leader != 0 {
+	switch {
+	case n.now < g.asked.Add(g.every()):
+	case g.contends():
+		g.asked = n.now
+		g.lease(n.now)
+	case n.con.role.Leader != 0:
 		id := n.con.id()
 		g.asked = n.now
 		if n.con.rep.Read(n.now, id) == nil {
-			g.id = id
+			g.reads = append(g.reads[max(0, len(g.reads)+1-maxLeaseReads):], leaseRead{id, n.now})
 		}
 	}
+}
+
+// contends reports whether this node is one of two voters and has a device with which it tries to fence the other. Nobody can give it a lease
+// meanwhile, and it needs none: nobody waits for the watchdog of one of two (fencing.Order.Alone).
+func (g *selfFence) contends() bool {
+	n := g.n
+	return g.armed && !n.cfg.SharedDisk && n.votes.oneOfTwo(n.cfg.Name) && n.votes.missesNothing() && !n.votes.majority() && len(n.fences.devices) > 0
 }
 
 func (g *selfFence) nextTick() membership.Instant {
@@ -85,7 +117,7 @@ func (g *selfFence) nextTick() membership.Instant {
 	if !g.isSaved {
 		next = g.saving.Add(MaxSave)
 	}
-	if g.time() > 0 && g.n.con.role.Leader != 0 {
+	if g.time() > 0 && !g.n.gone && (g.n.con.role.Leader != 0 || g.contends()) {
 		next = min(next, max(g.asked.Add(g.every()), g.n.now))
 	}
 	return next
@@ -96,48 +128,87 @@ func (g *selfFence) save(out bool) { g.isSaved, g.saving = !out, g.n.now }
 
 // answered takes the answer to a read if it is that of a lease.
 func (g *selfFence) answered(id replica.RequestID) bool {
-	if id != g.id || id == (replica.RequestID{}) {
+	at := slices.IndexFunc(g.reads, func(r leaseRead) bool { return r.id == id })
+	if at < 0 {
 		return false
 	}
-	g.id = replica.RequestID{}
-	s := g.n.con.state
-	m := s.Member(g.n.cfg.Name)
-	slow := !g.isSaved && g.n.now.Sub(g.saving) > g.time()/2
-	if m == nil || !m.Online || m.Incarnation != uint64(g.n.cfg.Incarnation) || slow ||
-		slices.ContainsFunc(s.Pending, func(p command.Pending) bool {
-			return p.Task == "stonith" && p.FenceOp != string(fencing.On) && p.Target == g.n.cfg.Name
-		}) {
-		return true
+	asked := g.reads[at].at
+	g.reads = slices.Delete(g.reads, at, at+1)
+	// The other one of two may go on by itself: only the disk says whether it does.
+	if !g.n.cfg.SharedDisk || !g.armed || len(g.n.votes.conf.Voters) > 2 {
+		g.lease(asked)
 	}
-	if g.n.cfg.SharedDisk && g.until != 0 && len(g.n.votes.conf.Voters) <= 2 {
-		return true // the other one of two may go on by itself: only the disk says whether it does
-	}
-	g.until = g.asked.Add(g.time())
-	g.n.out.FeedUntil = g.until
 	return true
+}
+
+// lease lets the watchdog be fed for its time from then on, if the cluster counts on this process.
+func (g *selfFence) lease(from membership.Instant) {
+	slow := !g.isSaved && g.n.now.Sub(g.saving) > g.time()/2
+	if until := from.Add(g.time()); until > max(g.until, g.n.now) && !slow && !g.n.gone && g.countedOn() {
+		g.until, g.n.out.FeedUntil = until, until
+	}
+}
+
+// countedOn reports whether this process is online or about to join, and nobody wants its machine fenced.
+func (g *selfFence) countedOn() bool {
+	n := g.n
+	m := n.con.state.Member(n.cfg.Name)
+	switch {
+	case m == nil, n.started && (!m.Online || m.Incarnation != uint64(n.cfg.Incarnation)):
+		return false
+	case !n.started && m.Boot != n.cfg.Boot:
+		return true // a fencing under way is about what ran before the boot
+	}
+	return !slices.ContainsFunc(n.con.state.Pending, func(p command.Pending) bool {
+		return p.Task == "stonith" && p.FenceOp != string(fencing.On) && p.Target == n.cfg.Name
+	})
 }
 
 // report tells the cluster of the armed watchdog, or takes that back. Only with it does elapsed time prove anything.
 func (g *selfFence) report() {
 	n := g.n
-	own, reported := command.Watchdog(n.con.state, n.cfg.Name)
-	if !n.started || n.leaving || n.now < g.told.Add(time.Second) && g.told != 0 || !g.armed && (g.time() > 0 && !g.n.cfg.SharedDisk || !reported) || g.armed && own == 2*g.time() {
+	var is command.Guard
+	switch {
+	case n.leaving, g.told != 0 && n.now < g.told.Add(time.Second):
+		return
+	case g.armed:
+		is = command.Guard{Within: 2 * g.time(), Process: uint64(n.cfg.Incarnation), Disk: n.cfg.SharedDisk}
+	case !n.started, n.now < n.mem.began.Add(2*g.time()):
+		return // what an earlier process has armed may still run
+	}
+	if command.GuardOf(n.con.state, n.cfg.Name) == is {
 		return
 	}
 	g.told = n.now
 	n.con.proposeOwn(n.now, &command.Entry{Kind: command.KindAttributes, Actor: "cluster", Time: wallMS(n.wall),
-		Attributes: []command.Attribute{{Node: n.cfg.Name, Name: command.WatchdogAttribute,
-			Value: strconv.FormatInt((2 * g.time()).Milliseconds(), 10), Delete: !g.armed}}})
+		Attributes: []command.Attribute{{Node: n.cfg.Name, Name: command.WatchdogAttribute, Value: is.String(), Delete: !g.armed}}})
+}
+
+// awaits reports whether the leader is to wait for the report of a process before it lets it join: where fencing relies on watchdogs.
+func (g *selfFence) awaits(name string, process uint64, boot string) bool {
+	n, s := g.n, g.n.con.state
+	m := s.Member(name)
+	if m == nil || m.Incarnation == process || m.Incarnation != 0 && m.Boot == boot || s.Feature < command.Level2 {
+		return false // what was reported since the boot stays
+	}
+	_, relied := command.WatchdogTimeout(s.Document)
+	relied = relied || slices.ContainsFunc(n.fences.devices, func(d verify.FenceDevice) bool { return d.Agent.Type == command.DiskAgent })
+	if !relied || command.GuardOf(s, name).Process == process {
+		return false
+	}
+	if g.comers[name].process != process || n.leader == nil {
+		g.comers[name] = comer{process, n.now}
+	}
+	return n.now < g.comers[name].since.Add(reportPatience)
 }
 
 // WatchdogArmed tells that the watchdog of this machine runs, and resets it when it is not fed.
 func (n *Node) WatchdogArmed(now membership.Instant, wall time.Time) {
 	n.at(now, wall)
-	if !n.self.noted {
-		n.self.noted = true
+	if !n.self.armed {
+		n.self.armed = true
 		n.note(Info, "the watchdog is armed", "time", n.cfg.Watchdog)
 	}
-	n.self.armed = !n.cfg.SharedDisk // a node that goes on by the word of the disk is not off because time has passed
 	n.self.report()
 }
 

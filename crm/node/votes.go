@@ -48,14 +48,12 @@ type order struct {
 	target  membership.RaftID
 	running membership.Incarnation // of the target, as heard last
 	at      membership.Instant     // when it is to begin
+	yields  bool                   // it waits for nothing but a head start that may outlast the quorum timeout
 	asked   *controller.Question   // what the policy says to it; nil = not asked yet
 	pending *command.Pending       // set once it has begun
 }
 
 const (
-	// followerDelay is how much later the one of two voters that did not lead fences the other, where nothing else
-	// decides the race: so that a cut between two healthy nodes does not end both.
-	followerDelay = 2 * time.Second
 	// orderAgain is the pause after a fencing that failed.
 	orderAgain = 5 * time.Second
 	// leaveWait is how long a node that leaves waits for the others to do without its vote.
@@ -283,7 +281,12 @@ func (v *votes) yields() bool { return v.taking || v.n.StorageSilent() >= slowSa
 // settles reports whether this node fences the other one of two, and that has not failed yet. Its services run on meanwhile: the other
 // one starts them only when it has fenced this node, and devices may take longer than quorum-timeout.
 func (v *votes) settles() bool {
-	return v.order != nil && v.order.pending != nil && v.trouble == "" && v.wants(v.order.target)
+	return v.order != nil && (v.order.pending != nil || v.order.yields) && v.trouble == "" && v.wants(v.order.target)
+}
+
+// oneOfTwo reports whether a member is one of two voters.
+func (v *votes) oneOfTwo(name string) bool {
+	return len(v.conf.Voters) == 2 && slices.Contains(v.names(), name)
 }
 
 // wants reports whether this node is still to fence the voter by itself.
@@ -300,7 +303,7 @@ func (v *votes) ordered(id command.ActionID) bool {
 func (v *votes) fence(id membership.RaftID) {
 	n := v.n
 	if v.order == nil {
-		if n.now < v.retryAt || !n.started {
+		if n.now < v.retryAt || !n.started || n.fences.doubting(n.nameOf(id)) {
 			return
 		}
 		if v.order = v.due(id); v.order == nil {
@@ -352,7 +355,8 @@ func (v *votes) due(id membership.RaftID) *order {
 		return nil
 	}
 	if n.con.lastLeader != n.cfg.RaftID {
-		o.at = o.at.Add(followerDelay)
+		wait := n.fences.headStart()
+		o.at, o.yields = o.at.Add(wait), p.State == membership.Lost && wait > followerDelay
 	}
 	return o
 }

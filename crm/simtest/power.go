@@ -29,6 +29,7 @@ type powerSwitch struct {
 	refuse bool // operations fail
 	crash  bool // the process that asks for the next cut ends in the middle
 	lies   bool // the next cuts are confirmed, and not made
+	astray bool // with lies: it switches plugs of nobody, and says of them that they are off
 	slow   time.Duration
 	log    []fencing
 }
@@ -168,7 +169,9 @@ func (s *powerSwitch) run(m *machine, r *run) {
 			w.hit("fence device asked")
 		case req.Operation == agents.OpStatus:
 			w.hit("fence device asked")
-			if t := w.machineByName(target); t == nil || !t.on {
+			if t := w.machineByName(target); s.lies && s.astray {
+				rc = 2
+			} else if t == nil || !t.on {
 				rc = 2
 				if t != nil {
 					w.ledger.fenced(t) // that it is off is proved, whoever did it

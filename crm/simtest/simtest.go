@@ -71,6 +71,8 @@ type Config struct {
 
 	script func(w *world) // takes the place of random faults
 	kind   fenceKind      // of the fence devices; 0 = by the seed
+	// watchdogs gives machines watchdogs beside their fence devices.
+	watchdogs bool
 
 	Replica replica.Config // settings of raft; identity and storage are filled in
 	Verbose bool           // debug notes in the trace

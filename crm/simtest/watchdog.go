@@ -14,7 +14,7 @@ const (
 
 // watchdog is the time of the machines' watchdogs; 0 = they have none.
 func (s *powerSwitch) watchdog() time.Duration {
-	if s.kind == fenceWatchdog {
+	if s.kind == fenceWatchdog || s.w.cfg.watchdogs {
 		return watchdogTime
 	}
 	return 0
@@ -22,7 +22,7 @@ func (s *powerSwitch) watchdog() time.Duration {
 
 // relied is the property that says how long the others wait.
 func (s *powerSwitch) relied() string {
-	if s.kind == fenceWatchdog {
+	if s.watchdog() > 0 {
 		return "-1"
 	}
 	return "0"
@@ -31,14 +31,16 @@ func (s *powerSwitch) relied() string {
 // feed takes over until when the watchdog may be fed, and starts it if it does not run.
 func (m *machine) feed(p *process, until membership.Instant) {
 	m.feedUntil = p.when(until)
-	if m.fed != 0 || !m.on {
+	if !m.on {
 		return
 	}
-	m.fed = max(m.w.now, 1)
-	boot := m.boot
-	m.w.tell("%s watchdog armed", m.name)
+	if m.fed == 0 {
+		m.fed = max(m.w.now, 1)
+		boot := m.boot
+		m.w.tell("%s watchdog armed", m.name)
+		m.w.after(feedEvery, func() { m.watch(boot) })
+	}
 	p.n.WatchdogArmed(p.now(), p.wall())
-	m.w.after(feedEvery, func() { m.watch(boot) })
 }
 
 // watch is the runner that feeds the watchdog while it may, and the watchdog that resets the machine when it was not fed for its time

@@ -74,3 +74,18 @@ func TestWatchdog(t *testing.T) {
 		})
 	}
 }
+
+// One of two is not reset by its watchdog while it fences the other, however long the device takes.
+func TestWatchdog_TwoWithDevice(t *testing.T) {
+	for seed := uint64(1); seed <= 4; seed++ {
+		cfg := Config{Seed: seed, Nodes: 2, kind: fenceStatus, watchdogs: true, script: func(w *world) {
+			dies, stays := w.pair()
+			w.power.slow = 2 * watchdogTime
+			w.dark(dies)
+			w.run(w.now + 30*time.Second)
+			w.want(w.hits["reset by watchdog"] == 0 && w.runsOn(stays), "%s was reset, or does not run everything", stays.name)
+			w.lit(dies)
+		}}
+		fail(t, simulate(t, cfg), cfg)
+	}
+}

@@ -37,6 +37,9 @@ const (
 
 // Keeper feeds a device while it may. It is safe for concurrent use.
 type Keeper struct {
+	// Unallowed, when set before the first use, is why the device is not armed unless Allow has given a permission that still holds.
+	Unallowed error
+
 	time time.Duration
 	open func() (Device, error)
 	now  func() time.Duration
@@ -70,15 +73,32 @@ func (k *Keeper) FeedUntil(until time.Duration) error {
 	if k.now() >= until {
 		return errors.New("the permission to feed the watchdog came too late")
 	}
-	if k.dev == nil {
-		dev, err := k.open()
-		if err != nil {
-			return err
-		}
-		k.dev = dev
+	if k.Unallowed != nil && (k.other == 0 || k.dev == nil && k.now() >= k.other) {
+		return k.Unallowed
+	}
+	if err := k.arm(); err != nil {
+		return err
 	}
 	k.until = until
 	return k.dev.Feed()
+}
+
+// Arm arms the device without a permission to feed it: the machine is reset unless one comes in time.
+func (k *Keeper) Arm() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.arm()
+}
+
+func (k *Keeper) arm() error {
+	if k.dev != nil {
+		return nil
+	}
+	dev, err := k.open()
+	if err == nil {
+		k.dev = dev
+	}
+	return err
 }
 
 // Allow lets the device be fed until then as well, for another reason. It does not arm it.

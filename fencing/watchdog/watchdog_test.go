@@ -108,3 +108,17 @@ func TestSoft(t *testing.T) {
 		})
 	}
 }
+
+// Where the shared disk is to allow it, the device is armed only while the disk does.
+func TestKeeper_Unallowed(t *testing.T) {
+	t.Parallel()
+	opened := errors.New("opened")
+	k := NewKeeper(5*time.Second, func() (Device, error) { return nil, opened }, func(string, error) {})
+	k.Unallowed, k.now = errors.New("not read"), func() time.Duration { return time.Minute }
+	for allowed, want := range map[time.Duration]error{0: k.Unallowed, time.Second: k.Unallowed, time.Hour: opened} {
+		k.Allow(allowed)
+		if err := k.FeedUntil(time.Hour); !errors.Is(err, want) {
+			t.Errorf("allowed until %v: FeedUntil() = %v, want %v", allowed, err, want)
+		}
+	}
+}

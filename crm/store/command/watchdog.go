@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -8,27 +9,78 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 )
 
-// WatchdogAttribute is the transient attribute by which a node reports an armed watchdog: the milliseconds after which the machine is
-// reset at the latest when the cluster counts on it no more. It holds for the machine until it has left, was fenced or has booted
-// anew: a watchdog that was armed goes on when the processes that fed it are others.
+// WatchdogAttribute is the transient attribute by which a node reports an armed watchdog, as Guard.String writes it. It holds for the
+// machine until it has left, was fenced or has booted anew: a watchdog that was armed goes on when the processes that fed it are others.
 const WatchdogAttribute = "#watchdog"
 
-// Watchdog is after what time the watchdog of a node resets it; false = it has reported none.
+// DiskAgent is the fence agent that leaves a message on a shared disk, and then relies on the target's watchdog.
+const DiskAgent = "fence_disk"
+
+// Guard is what a node has reported of its watchdog; the zero value says that none is armed.
+type Guard struct {
+	// Within is after what time the machine is reset at the latest when nothing allows it to go on.
+	Within time.Duration
+	// Process is the incarnation that made the report, which it does before it joins.
+	Process uint64
+	// Disk: a clear slot on the shared disk allows it to go on, too. So it is not off just because time has passed.
+	Disk bool
+}
+
+// String gives "MILLISECONDS PROCESS", with " disk" after it for a node that goes by the shared disk.
+func (g Guard) String() string {
+	text := fmt.Sprintf("%d %x", g.Within.Milliseconds(), g.Process)
+	if g.Disk {
+		text += " disk"
+	}
+	return text
+}
+
+func parseGuard(text string) Guard {
+	within, rest, _ := strings.Cut(text, " ")
+	process, by, _ := strings.Cut(rest, " ")
+	ms, err := strconv.ParseInt(within, 10, 32)
+	if err != nil || ms <= 0 {
+		return Guard{}
+	}
+	g := Guard{Within: time.Duration(ms) * time.Millisecond, Disk: by == "disk"}
+	g.Process, _ = strconv.ParseUint(process, 16, 64) // 0 is no process
+	return g
+}
+
+// GuardOf is the newest report of a node.
+func GuardOf(s *State, node string) Guard {
+	for i := range s.Document.Status.Nodes {
+		if st := &s.Document.Status.Nodes[i]; st.Name == node {
+			if text, ok := cib.Value(st.Attributes, WatchdogAttribute); ok {
+				return parseGuard(text)
+			}
+		}
+	}
+	return Guard{}
+}
+
+// Watchdog is after what time the watchdog of a node resets it when the cluster counts on it no more; false = time alone proves nothing.
 func Watchdog(s *State, node string) (time.Duration, bool) {
 	m := s.Member(node)
 	if m == nil || m.Incarnation == 0 {
 		return 0, false
 	}
-	for i := range s.Document.Status.Nodes {
-		st := &s.Document.Status.Nodes[i]
-		if st.Name != node {
-			continue
-		}
-		text, _ := cib.Value(st.Attributes, WatchdogAttribute)
-		ms, err := strconv.ParseInt(text, 10, 32)
-		return time.Duration(ms) * time.Millisecond, err == nil && ms > 0
+	g := GuardOf(s, node)
+	return g.Within, g.Within > 0 && !g.Disk
+}
+
+// Unguarded names the members that may run something and could outlive a fencing by that type of agent. A slot on the shared disk says nothing
+// about that: it stays when the node's watchdog is broken, or it does not look at the disk any more.
+func Unguarded(s *State, agent string) (names []string) {
+	if agent != DiskAgent {
+		return nil
 	}
-	return 0, false
+	for i := range s.Members {
+		if m := &s.Members[i]; !m.Removed && m.Incarnation != 0 && !GuardOf(s, m.Name).Disk {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // WatchdogTimeout is how long after a node was lost its watchdog has certainly reset it (fencing-watchdog-timeout); 0 = as long as each node

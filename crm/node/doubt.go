@@ -1,0 +1,101 @@
+package node
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fencing"
+	"github.com/quorate/quorate/membership"
+)
+
+// A machine that is heard is not off, whatever a device says: one whose cable leads to another plug says "off" also when it is asked.
+
+const (
+	// doubtPause is how often it is looked whether a target has fallen silent.
+	doubtPause = 50 * time.Millisecond
+	// doubtBeats is how many heartbeats a target must miss whose device has said twice that it is off. Without that second word it has to count as lost.
+	doubtBeats = 5
+)
+
+// fenceDoubt holds back a success while the target is still heard.
+type fenceDoubt struct {
+	answer fencing.Answer
+	until  membership.Instant // a machine that is off is silent by then
+}
+
+// doubted holds an answer back that says that the target is off, while it is heard.
+func (f *fencer) doubted(o *fenceOrder, a fencing.Answer) bool {
+	if !a.OK || a.Late || !a.Action.Confirms() || a.RunsOn || !f.lives(o, &a) {
+		return false
+	}
+	o.doubt = &fenceDoubt{answer: a, until: f.n.now.Add(3 * f.n.mem.timing.Dead)}
+	return true
+}
+
+// peer is what membership knows of a member; the zero value where it knows nothing.
+func (f *fencer) peer(name string) (p membership.NodeView) {
+	if mem := f.n.con.state.Member(name); mem != nil {
+		view := f.n.mem.core.View()
+		p, _ = view.Member(membership.NodeID(mem.NodeID))
+	}
+	return p
+}
+
+// lives reports whether the target of an order is heard, here or by others, and has not started anew. This node is: what is told to a node that
+// was switched off reaches nobody.
+func (f *fencer) lives(o *fenceOrder, a *fencing.Answer) bool {
+	if o.p.Target == f.n.cfg.Name {
+		return true
+	}
+	p := f.peer(o.p.Target)
+	switch {
+	case !here(p.State) && p.State != membership.Cut, p.Incarnation != o.running:
+		return false
+	case len(a.Unverified) > 0, p.Cause == membership.HeardElsewhere:
+		return true
+	}
+	return slices.ContainsFunc(p.Links, func(l membership.LinkView) bool { return f.n.now.Sub(l.Heard) < doubtBeats*f.n.mem.timing.Interval })
+}
+
+// doubting reports whether a device has said that a node is off, and only its silence is waited for.
+func (f *fencer) doubting(target string) bool {
+	for _, o := range f.orders {
+		if o.doubt != nil && !o.cancelled && o.p.Target == target {
+			return true
+		}
+	}
+	return false
+}
+
+// doubts tells the answers that were held back as successes once the target is silent, or runs anew. When it goes on, the next level
+// is tried, and after the last one the fencing has failed.
+func (f *fencer) doubts() {
+	for _, id := range slices.Sorted(maps.Keys(f.orders)) {
+		o := f.orders[id]
+		if o.doubt == nil {
+			continue
+		}
+		a := o.doubt.answer
+		switch {
+		case !f.lives(o, &a):
+			a.Late = o.cancelled
+		case f.n.now < o.doubt.until:
+			continue
+		case !o.cancelled:
+			a.Problems = append(a.Problems, fmt.Sprintf("%s confirmed off, but %s is still heard", strings.Join(a.Devices, ","), o.p.Target))
+			a.OK, a.Devices = false, nil
+			if a.Next > 0 {
+				a.Problems = slices.Concat(o.belied.Problems, a.Problems)
+				o.belied, o.doubt, o.begun = a, nil, false
+				continue
+			}
+		}
+		delete(f.orders, id)
+		if !o.cancelled || a.Late {
+			f.finish(o, a)
+		}
+	}
+}
