@@ -3,8 +3,7 @@ package shell
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -41,6 +40,7 @@ type fenceCheck struct {
 type fenceTried struct {
 	Device  string        `json:"device"`
 	Answers []fenceAnswer `json:"answers"`
+	Link    string        `json:"link,omitempty"` // of the cluster, in whose network it is
 	Notes   []string      `json:"notes,omitempty"`
 }
 
@@ -70,7 +70,7 @@ func (s *Shell) cmdFenceTest(c *call) error {
 	if err != nil {
 		return err
 	}
-	check := checkFencing(st, func(device, node string) fenceAnswer {
+	check := checkFencing(st, localNetworks(), func(device, node string) fenceAnswer {
 		a := fenceAnswer{Node: node}
 		reply, err := cl.Run(c.ctx, api.RunRequest{Resource: device, Operation: "monitor", Node: node})
 		switch {
@@ -94,7 +94,7 @@ func (s *Shell) cmdFenceTest(c *call) error {
 }
 
 // checkFencing asks the devices from all nodes that can use them, and says who can fence whom.
-func checkFencing(st *command.State, ask func(device, node string) fenceAnswer) fenceCheck {
+func checkFencing(st *command.State, networks []netip.Prefix, ask func(device, node string) fenceAnswer) fenceCheck {
 	var check fenceCheck
 	var online []string
 	witness := map[string]bool{}
@@ -116,7 +116,11 @@ func checkFencing(st *command.State, ask func(device, node string) fenceAnswer) 
 		at := slices.IndexFunc(usable, func(u verify.FenceDevice) bool { return u.ID == d.Device })
 		if at < 0 {
 			d.Notes = append(d.Notes, "it is stopped (target-role), so the cluster does not use it")
+		} else {
+			devices[i].Unguarded = command.Unguarded(st, usable[at].Agent.Type)
+			d.Notes = append(d.Notes, needsOfTarget(&devices[i], usable[at].Agent.Type, online)...)
 		}
+		d.network(st.Document, params[i], networks)
 		asked.Go(func() { // one device has one question at a time: some boards take no more
 			for _, node := range online {
 				if at >= 0 && !slices.Contains(usable[at].Banned, node) {
@@ -126,24 +130,33 @@ func checkFencing(st *command.State, ask func(device, node string) fenceAnswer) 
 		})
 	}
 	asked.Wait()
-	_, relied := command.WatchdogTimeout(st.Document)
 	for i := range st.Members {
 		m := &st.Members[i]
 		if m.Removed || witness[m.Name] {
 			continue
 		}
-		n := fenceCovered{Node: m.Name}
-		if own, armed := command.Watchdog(st, m.Name); relied && armed {
-			n.Watchdog = own
-		}
+		n := fenceCovered{Node: m.Name, Watchdog: watchdogWait(st, m.Name)}
+		var reached []fencing.Device
 		for j := range devices {
-			reached := slices.ContainsFunc(check.Devices[j].Answers, func(a fenceAnswer) bool { return a.OK && a.Node != m.Name })
-			switch know, _ := devices[j].Knows(m.Name); {
-			case !reached:
+			if slices.ContainsFunc(check.Devices[j].Answers, func(a fenceAnswer) bool { return a.OK && a.Node != m.Name }) {
+				reached = append(reached, devices[j])
+			}
+		}
+		// As a fencing would: a level of the topology counts only with all its devices, and a device outside of it does not.
+		levels, _ := fencing.Plan(fencing.Subject{Target: m.Name, Action: fencing.Reboot, Attribute: func(name string) (string, bool) {
+			if c := st.Document.Config.Node(m.Name); c != nil {
+				return cib.Value(c.Attributes, name)
+			}
+			return "", false
+		}}, reached, verify.FenceTopology(st.Document))
+		used := slices.Concat(levels...)
+		for j := range reached {
+			switch know, _ := reached[j].Knows(m.Name); {
+			case !slices.Contains(used, reached[j].ID):
 			case know == fencing.Yes:
-				n.By = append(n.By, devices[j].ID)
+				n.By = append(n.By, reached[j].ID)
 			case know == fencing.Ask:
-				n.Asked = append(n.Asked, devices[j].ID)
+				n.Asked = append(n.Asked, reached[j].ID)
 			}
 		}
 		check.Nodes = append(check.Nodes, n)
@@ -151,29 +164,13 @@ func checkFencing(st *command.State, ask func(device, node string) fenceAnswer) 
 	return check
 }
 
-// shared says where a device hangs on the node that it is to fence: one that is reached at the node's own address is gone with it.
-func shared(doc *cib.Document, d *fencing.Device, params map[string]string) (notes []string) {
-	for _, name := range []string{"ip", "ipaddr"} {
-		for i := range doc.Config.Nodes {
-			n := &doc.Config.Nodes[i]
-			if k, _ := d.Knows(n.Name); k == fencing.No || params[name] == "" {
-				continue
-			}
-			for _, l := range n.Links {
-				if strings.EqualFold(l.Address, params[name]) || strings.EqualFold(n.Name, params[name]) {
-					notes = append(notes, fmt.Sprintf("it is reached at %s, an address of %s itself: when that has no power or network, it cannot be fenced", params[name], n.Name))
-					break
-				}
-			}
-		}
-	}
-	return notes
-}
-
 func (f *fenceCheck) text() string {
 	var b strings.Builder
 	for _, d := range f.Devices {
 		fmt.Fprintf(&b, "Device %s\n", d.Device)
+		if d.Link != "" {
+			fmt.Fprintf(&b, "  over the network of link %s\n", d.Link)
+		}
 		for _, a := range d.Answers {
 			if a.OK {
 				fmt.Fprintf(&b, "  from %s: answers after %v\n", a.Node, a.Took.Round(time.Millisecond))
@@ -221,84 +218,4 @@ func (f *fenceCheck) err() error {
 		return errors.New(strings.Join(bad, "; "))
 	}
 	return nil
-}
-
-func (s *Shell) cmdWatchdog(c *call) error {
-	if !slices.Equal(c.args, []string{"test"}) {
-		return c.usage("want test")
-	}
-	own := kernelWatchdogs("/sys/class/watchdog")
-	if !c.json {
-		s.printf("%s\n", strings.Join(own, "\n"))
-	}
-	st, err := s.liveState(c.ctx)
-	if err != nil {
-		return err
-	}
-	if c.json {
-		v := watchdogView{Machine: own, Nodes: []nodeWatchdog{}}
-		limit, relied := command.WatchdogTimeout(st.Document)
-		for i := range st.Members {
-			if m := &st.Members[i]; !m.Removed {
-				within, armed := command.Watchdog(st, m.Name)
-				v.Nodes = append(v.Nodes, nodeWatchdog{Node: m.Name, Armed: armed, Milliseconds: within.Milliseconds(), Relied: armed && relied && (limit == 0 || within <= limit)})
-			}
-		}
-		return s.printJSON(v)
-	}
-	s.printf("%s", watchdogText(st))
-	return nil
-}
-
-// kernelWatchdogs says what the kernel tells of the watchdogs of this machine. To open one would arm it.
-func kernelWatchdogs(dir string) (lines []string) {
-	list, _ := filepath.Glob(filepath.Join(dir, "watchdog*"))
-	for _, path := range list {
-		read := func(name string) string {
-			text, _ := os.ReadFile(filepath.Join(path, name))
-			return strings.TrimSpace(string(text))
-		}
-		line := fmt.Sprintf("This machine has /dev/%s: %s", filepath.Base(path), read("identity"))
-		if read("state") == "active" {
-			line += ", armed"
-		}
-		if read("nowayout") == "1" {
-			line += ", which cannot be stopped once it is armed (nowayout): after \"crm cluster stop\" the machine is reset, too"
-		}
-		lines = append(lines, line)
-	}
-	if len(lines) == 0 {
-		lines = []string{"This machine has no watchdog of the kernel: load its driver, or softdog; without one, device = \"software\" has the daemon reset it"}
-	}
-	return lines
-}
-
-// watchdogText says what would happen if a node were lost now.
-func watchdogText(st *command.State) string {
-	var b strings.Builder
-	limit, relied := command.WatchdogTimeout(st.Document)
-	armed := 0
-	for i := range st.Members {
-		m := &st.Members[i]
-		if m.Removed {
-			continue
-		}
-		own, ok := command.Watchdog(st, m.Name)
-		switch {
-		case !ok:
-			fmt.Fprintf(&b, "Node %s has reported no armed watchdog: if it were lost, nothing would reset it, and waiting would prove nothing\n", m.Name)
-			continue
-		case !relied:
-			fmt.Fprintf(&b, "Node %s would reset itself within %v of losing the cluster\n", m.Name, own)
-		case limit > 0 && own > limit:
-			fmt.Fprintf(&b, "Node %s would reset itself within %v of losing the cluster; fencing-watchdog-timeout is %v, which is SHORTER, so that its services would not start elsewhere: set it to at least %v\n", m.Name, own, limit, own)
-		default:
-			fmt.Fprintf(&b, "Node %s would reset itself within %v of losing the cluster, and its services would start elsewhere after %v\n", m.Name, own, max(limit, own))
-		}
-		armed++
-	}
-	if !relied && armed > 0 {
-		b.WriteString("The others do not rely on that: crm configure property fencing-watchdog-timeout=-1 lets them wait as long as each node says\n")
-	}
-	return b.String()
 }

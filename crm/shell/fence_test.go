@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,7 +46,7 @@ func TestCheckFencing(t *testing.T) {
 	t.Parallel()
 	st := fenced("-1", map[string]string{"gamma": "10000"},
 		fenceDevice("power", "pcmk_host_list", "alpha beta"), fenceDevice("own", "pcmk_host_list", "alpha", "ip", "10.0.0.1"), fenceDevice("dead", "pcmk_host_list", "gamma"))
-	check := checkFencing(st, func(device, node string) fenceAnswer {
+	check := checkFencing(st, nil, func(device, node string) fenceAnswer {
 		return fenceAnswer{Node: node, OK: device == "power" && node == "alpha" || device == "own", Error: "no route"}
 	})
 	want := `Device power
@@ -78,7 +79,7 @@ func TestCheckFencing_Hangs(t *testing.T) {
 	t.Parallel()
 	st := fenced("", nil, fenceDevice("slow", "pcmk_host_list", "alpha"), fenceDevice("fine", "pcmk_host_list", "beta"))
 	others := make(chan struct{})
-	check := checkFencing(st, func(device, node string) fenceAnswer {
+	check := checkFencing(st, nil, func(device, node string) fenceAnswer {
 		if device == "slow" {
 			select {
 			case <-others:
@@ -102,7 +103,7 @@ func TestCheckFencing_NotUsed(t *testing.T) {
 	off.Meta = []cib.AttributeSet{{Pairs: []cib.NVPair{{Name: "target-role", Value: "Stopped"}}}}
 	st := fenced("", nil, off, kept)
 	st.Document.Config.Constraints = []cib.Constraint{{Kind: cib.Location, ID: "l", Resource: "kept", Node: "alpha", Score: "-INFINITY"}}
-	check := checkFencing(st, func(_, node string) fenceAnswer { return fenceAnswer{Node: node, OK: true} })
+	check := checkFencing(st, nil, func(_, node string) fenceAnswer { return fenceAnswer{Node: node, OK: true} })
 	want := `Device off
   NOTICE: it is stopped (target-role), so the cluster does not use it
 Device kept
@@ -149,5 +150,29 @@ func TestKernelWatchdogs(t *testing.T) {
 	}
 	if got := kernelWatchdogs(dir); len(got) != 1 || !strings.HasPrefix(got[0], "This machine has /dev/watchdog0: Test Dog, which cannot be stopped") {
 		t.Errorf("kernelWatchdogs() = %q", got)
+	}
+}
+
+// A device that answers fences nobody all the same where the topology leaves it out, or where it needs a watchdog that was not reported; nor does a watchdog
+// that is slower than the others wait. What a device shares with its target is named.
+func TestCheckFencing_Relies(t *testing.T) {
+	t.Parallel()
+	pill, board := fenceDevice("pill", "pcmk_host_list", "alpha beta"), fenceDevice("board", "pcmk_host_list", "gamma", "ip", "10.0.0.99")
+	pill.Type, board.Type = command.DiskAgent, "fence_ipmilan"
+	st := fenced("5s", map[string]string{"alpha": "10000 1 disk", "beta": "10000 2"}, pill, board)
+	st.Document.Config.FencingTopology = []cib.FencingLevel{{Target: "gamma", Index: "1", Devices: []string{"board", "gone"}}}
+	check := checkFencing(st, []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, func(_, node string) fenceAnswer { return fenceAnswer{Node: node, OK: true} })
+	for _, want := range []string{"alpha can be fenced by pill\n", "beta can be fenced by NOBODY", "gamma can be fenced by NOBODY", "beta has reported no armed watchdog",
+		"over the network of link lan", "shares the network of lan", "shares the power"} {
+		if !strings.Contains(check.text(), want) {
+			t.Errorf("text() lacks %q:\n%s", want, check.text())
+		}
+	}
+	st.Document.Config.Resources = []*cib.Resource{pill}
+	if got := unguardedTroubles(st); len(got) != 1 || !strings.HasPrefix(got[0], "Node beta CANNOT be fenced") {
+		t.Errorf("unguardedTroubles() = %q", got)
+	}
+	if got := watchdogText(st); !strings.Contains(got, "alpha watches the shared disk") {
+		t.Errorf("watchdogText() = %q", got)
 	}
 }

@@ -158,7 +158,9 @@ func fencingSpan(st *command.State, node string) span {
 	devices, _ := verify.FenceDevices(st.Document)
 	usable := verify.UsableFenceDevices(st.Document, time.Now())
 	devices = slices.DeleteFunc(devices, func(d fencing.Device) bool {
-		return !slices.ContainsFunc(usable, func(u verify.FenceDevice) bool { return u.ID == d.ID })
+		return !slices.ContainsFunc(usable, func(u verify.FenceDevice) bool {
+			return u.ID == d.ID && !slices.Contains(command.Unguarded(st, u.Agent.Type), node)
+		})
 	})
 	levels, _ := fencing.Plan(fencing.Subject{Target: node, Action: fencing.Reboot}, devices, verify.FenceTopology(st.Document))
 	out := span{what: "fencing"}
@@ -176,12 +178,9 @@ func fencingSpan(st *command.State, node string) span {
 		parts = append(parts, fmt.Sprintf("%s %v", strings.Join(level, "+"), took))
 		out.time += took
 	}
-	if limit, relied := command.WatchdogTimeout(st.Document); relied {
-		if own, armed := command.Watchdog(st, node); armed && (limit == 0 || own <= limit) {
-			own = max(own, limit)
-			out.time = max(out.time, own)
-			parts = append(parts, fmt.Sprintf("its watchdog %v from the beginning", own))
-		}
+	if wait := watchdogWait(st, node); wait > 0 {
+		out.time = max(out.time, wait)
+		parts = append(parts, fmt.Sprintf("its watchdog %v from the beginning", wait))
 	}
 	if len(parts) == 0 {
 		out.why = "NOTHING can fence it: its services stay down until an administrator says that it is off"

@@ -34,6 +34,9 @@ func fencingTroubles(s *command.State, c *model.Cluster) (lines []string) {
 	for _, p := range verify.FenceHosts(s.Document) {
 		lines = append(lines, fmt.Sprintf("%s: %s; %s", p.Where, p.Text, p.Hint))
 	}
+	if c.Options.FencingEnabled {
+		lines = append(lines, unguardedTroubles(s)...)
+	}
 	return lines
 }
 
