@@ -38,6 +38,7 @@ test-lab: build ## namespaces, real agents, faults: needs root and iproute2
 	bin/quorate-lab run
 
 lab-all: build ## every case of the lab with NODES (default 5) machines, SEEDS (default 3) times, with a report; goes on where it was stopped
+	@GO='$(GO)' sh .ci/clock || echo "the cases with wrong clocks are skipped"
 	bin/quorate-lab all $(foreach n,$(or $(NODES),5),--nodes $(n)) --seeds $(or $(SEEDS),3) $(if $(HOLD),--hold $(HOLD)) $(CASES)
 
 test-services: build ## databases and web servers under Debian's agents on three machines, through faults: needs root (SHORT=1: the short form)

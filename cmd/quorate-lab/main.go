@@ -58,6 +58,7 @@ func main() {
 				Description: "Example: quorate-lab run --timing fast leader-power-off pause\nCases:" + cases(),
 				Flags: append(clusterFlags(), holdFlag(),
 					&cli.BoolFlag{Name: "keep", Usage: "keep state, logs and ledger of cases that went well too"},
+					&cli.BoolFlag{Name: "full", Usage: "with a group, clones and constraints, as \"all\" has them"},
 					&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "of what the switch loses, doubles and delays"}),
 				Action: run,
 			},
@@ -170,7 +171,7 @@ func run(c *cli.Context) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	return lab.Run(ctx, lab.RunConfig{Bin: filepath.Dir(self), Dir: c.String("dir"), Nodes: c.Int("nodes"), Profile: c.String("timing"),
-		Hold: c.Duration("hold"), Seed: c.Uint64("seed"), Cases: c.Args().Slice(), Keep: c.Bool("keep"), Out: os.Stdout})
+		Hold: c.Duration("hold"), Seed: c.Uint64("seed"), Cases: c.Args().Slice(), Full: c.Bool("full"), Keep: c.Bool("keep"), Out: os.Stdout})
 }
 
 func all(c *cli.Context) error {

@@ -66,7 +66,7 @@ func RunAll(ctx context.Context, cfg AllConfig) error {
 		}
 		fmt.Fprintf(cfg.Out, "%d of %d: %d machines, seed %d\n", i+1, len(todo), next.nodes, next.seed)
 		run := cfg.RunConfig
-		run.Nodes, run.Seed = next.nodes, next.seed
+		run.Nodes, run.Seed, run.Full = next.nodes, next.seed, true
 		o.result = repeatCase(ctx, run, next.cs)
 		if ctx.Err() != nil {
 			fmt.Fprintln(cfg.Out, "stopped: the same command goes on here")

@@ -31,6 +31,8 @@ type labCase struct {
 	another bool
 	// needs is a program that must be installed; "" = none.
 	needs string
+	// clocks gives each machine a wall clock of its own.
+	clocks bool
 }
 
 // fits reports whether the case means something for clusters of that size.
@@ -88,7 +90,7 @@ var labCases = slices.Concat([]labCase{
 	{name: "long-pause", help: "a daemon stands still until it is fenced", run: longPause, least: 2},
 	{name: "clean-stop", help: "a machine leaves in order and comes back; nothing is fenced", run: cleanStop, timed: true, least: 2},
 	{name: "rebuild", help: "all machines burn down; the cluster is made again from its backup", run: rebuild, another: true, least: 2},
-}, fenceCases, netCases, diskCases, agentCases, memberCases)
+}, fenceCases, netCases, diskCases, agentCases, memberCases, siteCases, clockCases)
 
 // waitHeld waits until all resources are held by somebody, other than by the machines named.
 func (t *trial) waitHeld(limit time.Duration, but []string) error {

@@ -18,6 +18,7 @@ var diskCases = []labCase{
 	{name: "torn-log", help: "the end of a machine's log is cut off while it is down, at several lengths", run: tornLog, least: 3},
 	{name: "flipped-log", help: "a bit of a machine's log is changed while it is down, at several places", run: flippedLog, long: true, least: 3},
 	{name: "wiped-disk", help: "the state of a machine is deleted while it is down; it joins anew", run: wipedDisk, long: true, least: 3},
+	{name: "old-copies", help: "the state folders of the leader and of a majority come back from older copies, before the others", run: oldCopies, long: true, least: 2},
 	{name: "disk-full", help: "the disk of a machine is full for a while", run: diskFull, long: true, least: 3, disks: true, needs: "mkfs.ext4"},
 	{name: "slow-disk", help: "each sync of the machine that leads takes 50 ms", run: slowDisk, long: true, least: 3, needs: "strace"},
 	{name: "disk-hang", help: "the disk of the machine that leads does not answer any more", run: diskHang, long: true, least: 3, disks: true, needs: "mkfs.ext4"},
@@ -261,4 +262,35 @@ func diskHang(t *trial) error {
 	return t.lose(true, t.recoveryLimit()+12*time.Second, func(m *machine) error {
 		return errors.Join(t.write(Record{Kind: KindFault, Node: m.name, Detail: "the disk hangs"}), m.freeze())
 	}, nil)
+}
+
+// oldCopies wants that a majority of old copies changes nothing until those are there that know more; the clients' history shows that nothing was lost.
+func oldCopies(t *trial) error {
+	l, err := t.leader(t.ctx)
+	if err != nil {
+		return err
+	}
+	ring := slices.Concat(t.nodes[l.index:], t.nodes[:l.index])
+	old := ring[:(len(ring)+1)/2]
+	all := func(list []*machine, do func(m *machine) error) (err error) {
+		for _, m := range list {
+			err = errors.Join(err, do(m))
+		}
+		return err
+	}
+	folder := func(m *machine) string { return filepath.Join(m.state(), "node") }
+	if err := errors.Join(all(ring, t.powerCut), all(old, func(m *machine) error { return run("cp", "-a", folder(m), folder(m)+".copy") }),
+		all(ring, t.on), t.waitHeld(30*time.Second, nil), t.waitAll(20*time.Second), t.sleep(3*time.Second)); err != nil {
+		return err
+	}
+	if err := errors.Join(all(ring, t.powerCut), all(old, func(m *machine) error {
+		return errors.Join(os.RemoveAll(folder(m)), os.Rename(folder(m)+".copy", folder(m)), t.on(m))
+	})); err != nil {
+		return err
+	}
+	at := mono()
+	if err := errors.Join(t.sleep(t.hold), t.undisturbed(at)); err != nil {
+		return err
+	}
+	return errors.Join(all(ring, t.on), t.waitHeld(30*time.Second, nil), t.waitAll(20*time.Second))
 }

@@ -15,6 +15,8 @@ var fenceCases = []labCase{
 	{name: "fence-levels", help: "the device of the first level of the topology does not work, the second one does", run: fenceLevels, least: 3},
 	{name: "fence-executor-kill", help: "the node process that carries out a fencing is killed in the middle", run: func(t *trial) error { return t.killExecutor(true) }, least: 3},
 	{name: "fence-runner-kill", help: "the runner that carries out a fencing is killed in the middle, with its node process", run: func(t *trial) error { return t.killExecutor(false) }, least: 3},
+	{name: "fence-lies", help: "the power switch confirms what it does not do", run: func(t *trial) error { return t.lied(PowerLies, "says that the plug is on") }, long: true, least: 2},
+	{name: "wrong-plug", help: "the power switch says \"off\" of a machine that runs, also when it is asked", run: func(t *trial) error { return t.lied(PowerAstray, "is still heard") }, long: true, least: 2},
 	{name: "fence-command", help: "an administrator has a machine switched off, and it comes back later", run: fenceCommand, least: 3},
 }
 
@@ -166,4 +168,28 @@ func fenceCommand(t *trial) error {
 		}
 		return t.on(m)
 	})
+}
+
+// failedFencing waits for a fencing that has failed for that reason.
+func (t *trial) failedFencing(why string) error {
+	return t.poll(t.ctx, 30*time.Second, "a fencing to fail", func() error {
+		list, err := t.fencings()
+		if err == nil && !slices.ContainsFunc(list, func(f command.FencingRecord) bool { return !f.OK && strings.Contains(f.Detail, why) }) {
+			err = fmt.Errorf("history %+v does not say %q", list, why)
+		}
+		return err
+	})
+}
+
+// lied has a machine fenced that runs, by a switch that does nothing until it is found out.
+func (t *trial) lied(mode PowerMode, why string) error {
+	return t.lose(false, time.Minute, func(m *machine) error {
+		t.power.SetMode(mode)
+		defer t.power.SetMode(PowerOK)
+		if _, err := m.client.Propose(t.ctx, &command.Entry{Kind: command.KindAttributes,
+			Attributes: []command.Attribute{{Node: m.name, Name: "terminate", Value: "true"}}}); err != nil {
+			return err
+		}
+		return t.failedFencing(why)
+	}, nil)
 }

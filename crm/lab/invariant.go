@@ -88,7 +88,7 @@ func (v Violation) String() string { return v.Invariant + ": " + v.Text }
 func Check(e *Evidence) []Violation {
 	var out []Violation
 	for _, check := range []func(*Evidence) []Violation{
-		checkExclusive, checkFenceFirst, checkNoLostWrite, checkLinearizable, checkMonotonic, checkOneLeader, checkQuorum, checkConverged, checkOneRecord,
+		checkExclusive, checkFenceFirst, checkNoLostWrite, checkLinearizable, checkMonotonic, checkOneLeader, checkQuorum, checkConverged, checkOneRecord, checkConstraints,
 	} {
 		out = append(out, check(e)...)
 	}

@@ -23,6 +23,7 @@ const (
 	ocfArgs          = 2
 	ocfUnimplemented = 3
 	ocfNotRunning    = 7
+	ocfPromoted      = 8
 )
 
 const oracleMetadata = `<?xml version="1.0"?>
@@ -38,6 +39,8 @@ that all machines of the lab share. What happens to it is written into the ledge
 <action name="start" timeout="10s"/>
 <action name="stop" timeout="10s"/>
 <action name="monitor" timeout="10s" interval="1s"/>
+<action name="promote" timeout="10s"/>
+<action name="demote" timeout="10s"/>
 <action name="meta-data" timeout="5s"/>
 </actions>
 </resource-agent>
@@ -68,6 +71,8 @@ func Oracle(op string, env func(string) string, output, errs io.Writer) int {
 	began := mono()
 	var rc int
 	switch how := o.ordered(); {
+	case env("OCF_RESKEY_CRM_meta_clone_max") != "":
+		rc, err = o.instance(op)
 	case op == "start":
 		rc, err = o.start()
 	case op == "stop" && how == stopsNever, op == "monitor" && how == monitorsNever:
@@ -136,6 +141,39 @@ func (o *oracle) monitor() (int, error) {
 	active, err := o.active()
 	if err != nil || active {
 		return ocfSuccess, err
+	}
+	return ocfNotRunning, nil
+}
+
+// instance carries out an operation of an instance of a clone. It is started while a file has the id of this boot, and promoted while
+// it has a holder: so the ledger judges the promoted role as it judges an exclusive resource.
+func (o *oracle) instance(op string) (int, error) {
+	o.resource, _, _ = strings.Cut(o.resource, ":")
+	promoted, err := o.active()
+	if err != nil {
+		return ocfGeneric, err
+	}
+	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil {
+		return ocfGeneric, err
+	}
+	mark := o.here() + ".started"
+	switch started, _ := os.ReadFile(mark); {
+	case op == "start":
+		return ocfSuccess, os.WriteFile(mark, boot, 0o644)
+	case op == "promote":
+		return o.start()
+	case op == "demote":
+		return o.stop()
+	case op == "stop":
+		rc, err := o.stop()
+		return rc, errors.Join(err, os.RemoveAll(mark))
+	case op != "monitor":
+		return ocfUnimplemented, nil
+	case promoted:
+		return ocfPromoted, nil
+	case string(started) == string(boot):
+		return ocfSuccess, nil
 	}
 	return ocfNotRunning, nil
 }

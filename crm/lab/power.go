@@ -21,6 +21,8 @@ const (
 	PowerOK     PowerMode = iota
 	PowerRefuse           // every operation fails
 	PowerSlow             // every operation takes PowerSwitch.Slow
+	PowerLies             // it confirms all, does nothing, and tells the true status
+	PowerAstray           // the same, and it says that every plug is off
 )
 
 // PowerSwitch is the fence device of the lab. Agents inside the machines reach it by a unix socket, so no fault
@@ -84,6 +86,13 @@ func (p *PowerSwitch) do(ctx context.Context, words []string) (string, error) {
 	switch mode {
 	case PowerRefuse:
 		return "", errors.New("the power switch refuses")
+	case PowerLies, PowerAstray:
+		if len(words) == 0 || words[0] != "status" {
+			return "ok", nil
+		}
+		if mode == PowerAstray {
+			return "off", nil
+		}
 	case PowerSlow:
 		select {
 		case <-ctx.Done():

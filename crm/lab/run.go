@@ -28,6 +28,7 @@ type RunConfig struct {
 	Cases   []string // names; none = the short set
 	// Hold is how long a fault lasts that a cluster must ride out; 0 = 15 s.
 	Hold time.Duration
+	Full bool // the resources of fullSet instead of four
 	Keep bool // keep the folders of cases that went well too
 	Out  io.Writer
 }
@@ -155,9 +156,14 @@ func repeatCase(ctx context.Context, cfg RunConfig, cs labCase) result {
 	if cs.needs != "" {
 		if _, err := exec.LookPath(cs.needs); err != nil {
 			r.Skipped = cs.needs + " is not installed"
-			fmt.Fprintf(cfg.Out, "skip  %-18s         %s\n", cs.name, r.Skipped)
-			return r
 		}
+	}
+	if _, err := os.Stat(clockDaemon(cfg.Bin)); cs.clocks && err != nil {
+		r.Skipped = "the daemon with a clock that can be set is not built (.ci/clock)"
+	}
+	if r.Skipped != "" {
+		fmt.Fprintf(cfg.Out, "skip  %-18s         %s\n", cs.name, r.Skipped)
+		return r
 	}
 	for {
 		began := time.Now()
@@ -199,12 +205,19 @@ func runCase(ctx context.Context, cfg RunConfig, cs labCase) (t *trial, dir stri
 		return nil, "", err
 	}
 	prof := profiles[cfg.Profile]
+	def := oracles(cfg.Nodes, 4, prof.name)
+	if cfg.Full {
+		def = fullSet(cfg.Nodes, prof.name)
+	}
 	late := watchTicker(ctx)
-	c, err := newCluster(ctx, clusterConfig{nodes: cfg.Nodes, bin: cfg.Bin, dir: dir, profile: prof, seed: cfg.Seed, def: oracles(cfg.Nodes, 4, prof.name)})
+	c, err := newCluster(ctx, clusterConfig{nodes: cfg.Nodes, bin: cfg.Bin, dir: dir, profile: prof, seed: cfg.Seed, def: def})
 	if err != nil {
 		return nil, dir, err
 	}
 	t = &trial{cluster: c, ctx: ctx, hold: cfg.Hold}
+	if cs.clocks {
+		err = t.ownClocks()
+	}
 	if cs.disks {
 		for _, m := range c.nodes {
 			err = errors.Join(err, c.mountDisk(m))
@@ -297,10 +310,11 @@ func (t *trial) run(cs labCase) error {
 // writeGap is the figure of how long no client could write at worst.
 const writeGap = "writes paused"
 
-// longestGap is the longest time between two writes that were acknowledged.
+// longestGap is the longest time without an acknowledged write, from the first request on: a fault may come before any answer.
 func longestGap(ops []ClientOp) time.Duration {
-	var ends []int64
+	ends := []int64{1<<63 - 1}
 	for _, op := range ops {
+		ends[0] = min(ends[0], op.Call)
 		if op.Write && op.Outcome == OutcomeOK {
 			ends = append(ends, op.Return)
 		}
