@@ -96,6 +96,7 @@ type Leader struct {
 	levels      levels
 	lifetimes   lifetimes
 	quarantines quarantines
+	shutdowns   shutdowns
 	storms      storms
 	notices     notices
 	searchedAt  time.Duration // monotonic, when the last probe began or ended
@@ -335,6 +336,7 @@ func (l *Leader) Tick(now time.Duration, wall time.Time, free bool) {
 	if l.nodesAsked || l.dispatching {
 		return
 	}
+	l.escalate(wall)
 	if !l.mayDecide(now) {
 		l.setDeferred(l.waitsForMembers(wall))
 		return
@@ -401,6 +403,7 @@ func (l *Leader) WaitsUntil() time.Duration {
 		also(l.nextConfig())
 	}
 	also(l.fencing.next())
+	also(l.shutdowns.next(l.now, l.limits.shutdown))
 	if l.calmAt > l.now { // else it is looked at when what is proposed has been answered
 		also(l.calmAt)
 	}

@@ -13,13 +13,15 @@ import (
 
 // limits are the cluster properties that say how fast the leader goes on. Fencing is under none of them.
 type limits struct {
-	batch      int // operations at a time in the whole cluster, batch-limit; 0 = any number
-	node       int // the same on a node, node-action-limit
-	migrations int // live migrations at a time from or to a node, migration-limit
+	batch      int  // operations at a time in the whole cluster, batch-limit; 0 = any number
+	node       int  // the same on a node, node-action-limit
+	migrations int  // live migrations at a time from or to a node, migration-limit
+	load       bool // busy nodes take fewer operations, load-threshold
 
 	deadtime time.Duration // how long a new cluster waits for members that it has never seen, dc-deadtime
 	recheck  time.Duration // from one decision to the next at most, cluster-recheck-interval; 0 = until something happens
 	delay    time.Duration // from what happens to the decision about it, transition-delay
+	shutdown time.Duration // after which a node that is still leaving is fenced, shutdown-escalation; 0 = never
 }
 
 func limitsOf(doc *cib.Document) limits {
@@ -38,15 +40,23 @@ func limitsOf(doc *cib.Document) limits {
 		const most = int64(100 * 365 * 24 * time.Hour / time.Millisecond)
 		return time.Duration(max(0, min(ms, most))) * time.Millisecond
 	}
-	return limits{
-		batch: count("batch-limit"), node: count("node-action-limit"), migrations: count("migration-limit"),
+	m := limits{
+		batch: count("batch-limit"), node: count("node-action-limit"), migrations: count("migration-limit"), load: loadThreshold(doc) > 0,
 		deadtime: span("dc-deadtime"), recheck: span("cluster-recheck-interval"), delay: span("transition-delay"),
 	}
+	if cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+		m.shutdown = span("shutdown-escalation")
+	}
+	return m
 }
 
 // full says which limit keeps p from beginning while the others are under way; "" = none.
-func (m *limits) full(p *command.Pending, underWay ...[]command.Pending) (text, property string) {
-	if p.Task == "stonith" || m.batch == 0 && m.node == 0 && (m.migrations == 0 || p.Task != "migrate_to") {
+func (m *limits) full(doc *cib.Document, p *command.Pending, underWay ...[]command.Pending) (text, property string) {
+	busy := 0
+	if m.load && !relieves(p.Task) {
+		busy = loadLimit(doc, p.Node)
+	}
+	if p.Task == "stonith" || m.batch == 0 && m.node == 0 && busy == 0 && (m.migrations == 0 || p.Task != "migrate_to") {
 		return "", ""
 	}
 	all, here, from, to := 0, 0, 0, 0
@@ -73,15 +83,24 @@ func (m *limits) full(p *command.Pending, underWay ...[]command.Pending) (text, 
 	}
 	switch {
 	case m.batch > 0 && all >= m.batch:
-		return fmt.Sprintf("%d operations are under way", all), "batch-limit"
+		return underWayText(all), "batch-limit"
 	case m.node > 0 && here >= m.node:
-		return fmt.Sprintf("%d operations are under way on %s", here, p.Node), "node-action-limit"
+		return underWayText(here) + " on " + p.Node, "node-action-limit"
+	case busy > 0 && here >= busy:
+		return "the load of " + p.Node + " is high, and " + underWayText(here) + " there", "load-threshold"
 	case m.migrations > 0 && p.Task == "migrate_to" && from >= m.migrations:
 		return fmt.Sprintf("%d live migrations from or to %s are under way", from, source), "migration-limit"
 	case m.migrations > 0 && p.Task == "migrate_to" && to >= m.migrations:
 		return fmt.Sprintf("%d live migrations from or to %s are under way", to, target), "migration-limit"
 	}
 	return "", ""
+}
+
+func underWayText(operations int) string {
+	if operations == 1 {
+		return "1 operation is under way"
+	}
+	return strconv.Itoa(operations) + " operations are under way"
 }
 
 // migration returns the nodes between which an operation migrates a resource; "" = it does not.
@@ -94,11 +113,11 @@ func migration(p *command.Pending) (source, target string) {
 
 // limited defers an action that one of the limits holds back now. What else a property is to hold back belongs here.
 func (w *walker) limited(a *transition.Action, p *command.Pending) bool {
-	text, property := w.l.limits.full(p, w.l.state.Pending, w.dispatch.Actions)
+	text, property := w.l.limits.full(w.l.state.Document, p, w.l.state.Pending, w.dispatch.Actions)
 	if text == "" {
 		return false
 	}
 	value := cib.EffectiveProperty(w.l.state.Document, property)
-	w.deferAction(a, WaitsForRoom, text, "one of them has ended (property "+property+"="+strconv.Quote(value)+")")
+	w.deferAction(a, WaitsForRoom, text, "an operation has ended (property "+property+"="+strconv.Quote(value)+")")
 	return true
 }

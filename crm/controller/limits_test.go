@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -80,5 +81,45 @@ func TestLeader_RechecksAndWaits(t *testing.T) {
 	b.settle()
 	if b.decided != decided+1 {
 		t.Errorf("decided %d times more, want once", b.decided-decided)
+	}
+}
+
+// A busy node gets its starts one after the other; its stops, and other nodes, do not wait.
+func TestLeader_LoadThreshold(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "n1", "n2")
+	b.property("load-threshold", "80%")
+	b.settle() // the nodes join
+	b.apply(LoadReport(b.s.Document, "n1", 3))
+	b.graph = graph(op(1, "a_start_0 n1"), op(2, "b_start_0 n1"), op(3, "c_stop_0 n1"), op(4, "d_start_0 n2"), op(5, "e_start_0 n2"))
+	b.now = time.Second
+	b.expect("at first", b.settle(), "a_start_0 n1", "c_stop_0 n1", "d_start_0 n2", "e_start_0 n2")
+	if list, _ := b.l.Deferred(); len(list) != 1 || !strings.Contains(list[0].Ends, "load-threshold") {
+		t.Errorf("deferred %+v, want the load as the reason", list)
+	}
+	b.finish("a_start_0", 0)
+	b.finish("c_stop_0", 0)
+	b.expect("then", b.settle(), "b_start_0 n1")
+}
+
+func TestLoadReport(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "n1")
+	had := 0
+	for _, c := range []struct {
+		threshold string
+		load      float64
+		want      int
+	}{{"0%", 50, 0}, {"80%", 0.79, 0}, {"80%", 0.81, 4}, {"80%", 0.75, 4}, {"80%", 1.15, 4}, {"80%", 1.7, 1}, {"80%", 1.5, 1}, {"80%", 1.3, 2},
+		{"80%", 0.7, 0}, {"80%", 9, 1}, {"0%", 9, 0}} {
+		b.property("load-threshold", c.threshold)
+		e := LoadReport(b.s.Document, "n1", c.load)
+		if e != nil {
+			b.apply(e)
+		}
+		if got := loadLimit(b.s.Document, "n1"); got != c.want || (e != nil) != (had != c.want) {
+			t.Fatalf("load %v with threshold %s and limit %d: limit %d by entry %v, want %d", c.load, c.threshold, had, got, e, c.want)
+		}
+		had = c.want
 	}
 }

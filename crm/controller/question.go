@@ -82,5 +82,9 @@ func Document(s *command.State, leader string) *cib.Document {
 		n.Pending = slices.DeleteFunc(slices.Clone(s.Pending), begins)
 		s = &n
 	}
-	return command.PolicyDocument(s, leader)
+	doc := command.PolicyDocument(s, leader)
+	if leader != "" {
+		doc = fenceLeaving(doc)
+	}
+	return doc
 }

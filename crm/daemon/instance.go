@@ -242,6 +242,7 @@ func (d *instance) Run(ctx context.Context) error {
 	group.Go(func() { d.tellFiles(ctx) })
 	group.Go(func() { d.ables.Run(ctx) })
 	group.Go(func() { d.watchSecrets(ctx) })
+	group.Go(func() { d.watchLoad(ctx) })
 	group.Go(func() { d.deferred.Run(ctx) })
 	links := &links{d: d}
 	d.events.look = links.look

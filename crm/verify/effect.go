@@ -14,6 +14,9 @@ func withoutEffect(doc *cib.Document) []cib.Problem {
 			out = append(out, problem(cib.Warning, p.Pos, cib.PropertiesPlace, "", "%s=%s is kept and has no effect: %s", p.Name, p.Value, o.NoEffect))
 		}
 	}
+	if ms, _ := cib.ParseInterval(cib.EffectiveProperty(doc, "shutdown-escalation")); ms > 0 && !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+		out = append(out, problem(cib.Warning, cib.Pos{}, cib.PropertiesPlace, "", "shutdown-escalation has no effect while fencing is off: a node that is stopped waits for its services"))
+	}
 	c := &doc.Config
 	for i := range c.Roles {
 		if r := &c.Roles[i]; len(r.Permissions) > 0 && !cib.IsTrue(cib.EffectiveProperty(doc, "enable-acl")) {

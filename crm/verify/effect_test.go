@@ -8,14 +8,15 @@ import (
 
 func TestWithoutEffect(t *testing.T) {
 	t.Parallel()
-	doc := document(t, off+"property load-threshold=50% enable-acl=no election-timeout=2min batch-limit=3 fence-reaction=panic\n"+
+	doc := document(t, off+"property load-threshold=50% shutdown-escalation=5min cluster-ipc-limit=9 enable-acl=no election-timeout=2min batch-limit=3 fence-reaction=panic\n"+
 		"role r read xpath:/cib\n")
 	var got []string
 	for _, p := range withoutEffect(doc) {
 		text, _, _ := strings.Cut(p.Text, ":")
 		got = append(got, p.Where+": "+text)
 	}
-	want := []string{"cluster properties: load-threshold=50% is kept and has no effect",
+	want := []string{"cluster properties: cluster-ipc-limit=9 is kept and has no effect",
+		"cluster properties: shutdown-escalation has no effect while fencing is off",
 		"role r: its permissions to read and write are not applied"}
 	if !slices.Equal(got, want) {
 		t.Errorf("withoutEffect() = %q, want %q", got, want)

@@ -227,7 +227,7 @@ func (u *unpacker) clusterNode(n *model.Node, s *cib.NodeState) {
 	u.discovery(n)
 
 	member, online := u.since(s.InCCM), processOnline(s.CRMD)
-	if n.Config != nil && n.Config.Witness && len(s.History) == 0 && !terminates(n.Attributes["terminate"]) {
+	if n.Config != nil && n.Config.Witness && len(s.History) == 0 && !Terminates(n.Attributes["terminate"]) {
 		// It runs nothing that could do harm. What is done to it by hand is another thing, and so is what it ran before.
 		n.Online = member > 0 && online && s.Join == "member"
 		return
@@ -272,7 +272,7 @@ func (u *unpacker) withFencing(n *model.Node, s *cib.NodeState, member int64, on
 	switch {
 	case s.Join == "banned": // 3
 		action.Fence(c, n, "peer failed Pacemaker membership criteria", false)
-	case terminates(n.Attributes["terminate"]): // 4
+	case Terminates(n.Attributes["terminate"]): // 4
 		if member > 0 || online || s.Join != "down" {
 			if op := n.Attributes["terminate"]; op == "off" || op == "reboot" {
 				n.FenceOp = op
@@ -309,9 +309,9 @@ func (u *unpacker) unexpected(n *model.Node, member int64, online bool) {
 	}
 }
 
-// terminates reads the attribute by which users ask for fencing. "off" (which elsewhere means no) and "reboot"
+// Terminates reads the attribute by which users ask for fencing. "off" (which elsewhere means no) and "reboot"
 // are Quorate's, and name what is to be done.
-func terminates(v string) bool {
+func Terminates(v string) bool {
 	if v == "off" || v == "reboot" {
 		return true
 	}

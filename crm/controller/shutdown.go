@@ -1,0 +1,88 @@
+package controller
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy/unpack"
+	"github.com/quorate/quorate/crm/store/command"
+)
+
+// shutdowns holds, for each process that is leaving, when the leader asks for its fencing (shutdown-escalation). The time is monotonic,
+// and a new leader counts from the start: no clock that jumps can cut a shutdown short.
+type shutdowns map[leaver]shutdown
+
+type leaver struct {
+	node        string
+	incarnation uint64
+}
+
+type shutdown struct {
+	since time.Duration // when the leader saw it first
+	again time.Duration // not before: a proposal may have been lost
+	asked bool          // the state has the request; an administrator who takes it back has the last word
+}
+
+// escalateRetry is the pause after a request for fencing was proposed.
+const escalateRetry = 5 * time.Second
+
+func (s shutdown) due(limit time.Duration) time.Duration { return max(s.since+limit, s.again) }
+
+// escalate asks for the fencing of nodes that take too long to stop. Ending the daemon instead would leave its services running
+// unwatched. The caller sees to it that no fact about nodes is under way, so the request cannot reach a node that has just left.
+func (l *Leader) escalate(wall time.Time) {
+	before := l.shutdowns
+	l.shutdowns = nil
+	if l.limits.shutdown == 0 {
+		return
+	}
+	for i := range l.view {
+		v := &l.view[i]
+		if !v.Reachable || !v.Leaving || !l.isLeaving(v.Name) {
+			continue
+		}
+		who := leaver{v.Name, v.Incarnation}
+		s, known := before[who]
+		if !known {
+			s.since = l.now
+		}
+		s.asked = s.asked || fencingAsked(l.state.Document.Status.Node(v.Name))
+		if !s.asked && l.now >= s.due(l.limits.shutdown) {
+			s.again = l.now + escalateRetry
+			l.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{{Node: v.Name, Name: "terminate", Value: "true"}}}, wall)
+		}
+		if l.shutdowns == nil {
+			l.shutdowns = shutdowns{}
+		}
+		l.shutdowns[who] = s
+	}
+}
+
+// next is the first time after now at which escalate has something to do; 0 = none.
+func (all shutdowns) next(now, limit time.Duration) (first time.Duration) {
+	for _, s := range all {
+		if at := s.due(limit); !s.asked && at > now && (first == 0 || at < first) {
+			first = at
+		}
+	}
+	return first
+}
+
+func fencingAsked(st *cib.NodeState) bool {
+	value, _ := cib.Value(st.Attributes, "terminate")
+	return unpack.Terminates(value)
+}
+
+// fenceLeaving lets a request for fencing win over a shutdown. The policy waits for a node that shuts down whatever is asked
+// (docs/policy/state.md 3), so one that hangs in a stop could not be fenced.
+func fenceLeaving(doc *cib.Document) *cib.Document {
+	for i := range doc.Status.Nodes {
+		st := &doc.Status.Nodes[i]
+		if _, leaves := cib.Value(st.Attributes, "shutdown"); leaves && fencingAsked(st) && cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+			ed := cib.NewEditor(doc)
+			ed.DeleteTransient(ed.Node(st.Name, st.ID), "shutdown")
+			doc = ed.Document()
+		}
+	}
+	return doc
+}
