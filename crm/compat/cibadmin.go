@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/status"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // cibadminOptions are the options of cibadmin.
@@ -137,7 +138,46 @@ func (o *cibadminOptions) run(f *frame) error {
 			return applyPatch(root, given, func(path string) bool { return c.client != nil && ownPath(path) })
 		})
 	}
-	return c.changeTree("cibadmin --"+o.what, func(root *xmltree.Element) error { return o.change(root, given, path) })
+	if c.client == nil || o.what == "replace" { // a saved document has the status and version of its day, and means neither
+		return c.changeTree("cibadmin --"+o.what, func(root *xmltree.Element) error { return o.change(root, given, path) })
+	}
+	return o.changeLive(f, c, given, path)
+}
+
+// changeLive changes a running cluster, where the version and the status are no part of the configuration.
+func (o *cibadminOptions) changeLive(f *frame, c *cluster, given *xmltree.Element, path *xmltree.XPath) error {
+	var epoch int64
+	if err := c.changeTree("cibadmin --"+o.what, func(root *xmltree.Element) error {
+		err := o.change(root, given, path)
+		text, _ := root.Attr("admin_epoch")
+		epoch, _ = strconv.ParseInt(text, 10, 64) // what is no number raises nothing
+		return err
+	}); err != nil {
+		return err
+	}
+	if o.what != "erase" && o.meansStatus(c, given, path) {
+		fmt.Fprintln(f.io.Err, `cibadmin: the status was not changed: the cluster alone writes it. See attrd_updater, "crm resource cleanup" and "crm node clearstate"`)
+	}
+	if o.what != "modify" || epoch <= c.doc.Head.AdminEpoch {
+		return nil
+	}
+	e := &command.Entry{Kind: command.KindAdminEpoch, AdminEpoch: epoch}
+	if err := c.state.CheckLevel(e); err != nil {
+		fmt.Fprintf(f.io.Err, "cibadmin: admin_epoch was not changed: %v\n", err)
+		return nil
+	}
+	_, err := c.client.Propose(c.ctx, e)
+	return err
+}
+
+// meansStatus tries the change on a copy of the status alone, and reports whether it does something there.
+func (o *cibadminOptions) meansStatus(c *cluster, given *xmltree.Element, path *xmltree.XPath) bool {
+	root, err := xmltree.Parse(cibxml.Write(&cib.Document{Status: c.doc.Status}, cibxml.Options{NoDeclaration: true}))
+	if err != nil || root.Child("status") == nil {
+		return false
+	}
+	before := root.Child("status").String()
+	return o.change(root, given, path) == nil && (root.Child("status") == nil || root.Child("status").String() != before)
 }
 
 // version is an element with the version of the document as it is shown.

@@ -79,7 +79,25 @@ func TestTools_LiveFacts(t *testing.T) {
 	c.mu.Lock()
 	c.local.Quorate, c.local.Leader = false, ""
 	c.mu.Unlock()
-	if got := tool("cibadmin", "-Q"); !strings.Contains(got, `have-quorum="0"`) || !strings.Contains(got, "boutique") {
+	if got := tool("cibadmin", "-Q"); !strings.Contains(got, `have-quorum="0"`) || !strings.Contains(got, `in_ccm="true"`) {
 		t.Errorf("without quorum:\n%s", got)
+	}
+}
+
+// Puppet counts admin_epoch up after a commit, and waits a minute in each run while it is 0. A change of the status, which has no effect, says so.
+func TestCibadmin_BesideTheConfiguration(t *testing.T) {
+	c := newCluster(t).online()
+	tool := c.tools(t)
+	for range 2 {
+		tool("cibadmin", "--modify", "--xml-text", `<cib admin_epoch="admin_epoch++"/>`)
+		c.must("node", "standby", "n1")
+	}
+	if got := c.now().Document.Head.AdminEpoch; got != 2 {
+		t.Errorf("admin_epoch = %d, want 2", got)
+	}
+	run, _ := compat.Lookup("cibadmin")
+	var said bytes.Buffer
+	if run(compat.IO{Out: &said, Err: &said}, []string{"--delete", "--xpath", "//node_state"}); !strings.Contains(said.String(), "status was not changed") {
+		t.Errorf("deleting the state of a node says %q", said.String())
 	}
 }

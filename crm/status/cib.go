@@ -39,7 +39,7 @@ func CIB(s *command.State, leader string) *cib.Document {
 	doc.Status.Nodes = slices.Clone(doc.Status.Nodes)
 	for i := range doc.Status.Nodes {
 		n := &doc.Status.Nodes[i]
-		n.CRMD = onlineWord(n.CRMD)
+		n.InCCM, n.CRMD = sinceWord(n.InCCM, "true", "false"), sinceWord(n.CRMD, "online", "offline")
 	}
 	return doc
 }
@@ -59,12 +59,13 @@ func IsOwnProperty(name string) bool {
 	return name == "dc-version" || name == "cluster-infrastructure"
 }
 
-// onlineWord writes the state of a node's controller, which may be the second since when it is there, as a word.
-func onlineWord(crmd string) string {
-	if since, err := strconv.ParseInt(crmd, 10, 64); err == nil && since > 0 {
-		return "online"
+// sinceWord writes a state of a node, which may be the second since when it holds, as a word. Tools and fence handlers of
+// PacemakerFeatureSet take any number for "no".
+func sinceWord(state, yes, no string) string {
+	if since, err := strconv.ParseInt(state, 10, 64); err == nil && since > 0 {
+		return yes
 	} else if err == nil {
-		return "offline"
+		return no
 	}
-	return crmd
+	return state
 }

@@ -43,6 +43,7 @@ const (
 	KindAccessDrop   Kind = 42
 	KindKeyRotate    Kind = 50 // new keys and certificates are wanted
 	KindAuthority    Kind = 51 // the cluster has a new certificate authority
+	KindAdminEpoch   Kind = 70
 )
 
 // Entry is one log entry. Exactly the body of its kind is set.
@@ -83,6 +84,7 @@ type Entry struct {
 	AccessDrop   *AccessDrop       `cbor:"52,keyasint,omitempty" level:"2"`
 	KeyRotate    *KeyRotate        `cbor:"60,keyasint,omitempty" level:"2"`
 	Authority    *Authority        `cbor:"61,keyasint,omitempty" level:"2"`
+	AdminEpoch   int64             `cbor:"80,keyasint,omitempty" level:"2"`
 }
 
 // Bootstrap makes the cluster: its identity, its CA and its first member.

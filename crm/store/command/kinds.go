@@ -207,6 +207,9 @@ var Kinds = []KindInfo{
 		body:  func(e *Entry) bool { return e.Authority != nil },
 		apply: func(n *State, e *Entry, out *Outcome) error { return n.authority(e.Authority, out) },
 		audit: func(e *Entry, data map[string]any) { data["rotation"] = e.Authority.Rotation }},
+	{Kind: KindAdminEpoch, Level: Level2, Name: "admin-epoch", Verb: acl.ConfigWrite,
+		apply: func(n *State, e *Entry, _ *Outcome) error { return n.raiseAdminEpoch(e.AdminEpoch) },
+		audit: func(e *Entry, data map[string]any) { data["epoch"] = e.AdminEpoch }},
 }
 
 var kindIndex = func() (index [256]uint8) {
