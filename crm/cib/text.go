@@ -7,10 +7,17 @@ import (
 	"unicode/utf16"
 )
 
-// DecodeText returns a text as UTF-8 without a byte-order mark. Editors of Windows save UTF-16 with such a mark; a text
+// maxUnpacked bounds a compressed text in bytes, as plain files are bounded.
+const maxUnpacked = 512 << 20
+
+// DecodeText returns a text unpacked, as UTF-8 without a byte-order mark. Editors of Windows save UTF-16 with such a mark; a text
 // with many NUL bytes and no mark is taken for UTF-16, too. Other
 // data with such bytes is refused, everything else comes back as it is.
 func DecodeText(data []byte) ([]byte, error) {
+	data, err := Unpack(data, maxUnpacked)
+	if err != nil {
+		return nil, err
+	}
 	var order binary.ByteOrder
 	switch {
 	case bytes.HasPrefix(data, []byte("\xef\xbb\xbf")):

@@ -9,7 +9,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
@@ -107,9 +109,19 @@ func Change(ctx context.Context, b Backend, opts Options, edit func(doc *cib.Doc
 		}
 		var conflict *ConflictError
 		if errors.As(err, &conflict) && try < maxTries {
+			stepAside(ctx, try)
 			continue // one small change: made again on what is there now
 		}
 		return err == nil, err
+	}
+}
+
+// stepAside waits for a random time that doubles with each try, up to two seconds. Of writers that try again at the same moment only one
+// gets through, so without it more than maxTries of them could not all succeed.
+func stepAside(ctx context.Context, try int) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(rand.N(4 * time.Millisecond << min(try, 9))):
 	}
 }
 

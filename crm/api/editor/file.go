@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
@@ -61,6 +62,7 @@ func (b *File) configuration(ctx context.Context, _ client.Scope, _ bool) (*Snap
 // Commit implements Backend. The file is replaced in one step and keeps its mode. The message is not kept: a CIB
 // has no place for it.
 func (b *File) Commit(ctx context.Context, base *Snapshot, changes []cib.Change, opts Options) error {
+	defer b.lock()()
 	now, err := b.Load(ctx)
 	if err != nil {
 		return err
@@ -84,6 +86,7 @@ func (b *File) Commit(ctx context.Context, base *Snapshot, changes []cib.Change,
 // Replace writes the document as it is, its head and status included; base becomes what was written. It refuses when
 // somebody changed the file since base.
 func (b *File) Replace(ctx context.Context, base *Snapshot, doc *cib.Document) error {
+	defer b.lock()()
 	now, err := b.Load(ctx)
 	if err != nil {
 		return err
@@ -102,11 +105,33 @@ func (b *File) Replace(ctx context.Context, base *Snapshot, doc *cib.Document) e
 	return nil
 }
 
+// lock keeps other writers away from reading the file to replacing it; else the later one would drop the change of the other. Where
+// the file cannot be opened the load says why, and a file system without locks is written to without one.
+func (b *File) lock() (unlock func()) {
+	for {
+		f, err := os.Open(b.Path)
+		if err != nil {
+			return func() {}
+		}
+		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX)
+		held, heldErr := f.Stat()
+		named, namedErr := os.Stat(b.Path)
+		replaced := heldErr == nil && namedErr == nil && !os.SameFile(held, named) // by who had the lock before
+		if !replaced && err != syscall.EINTR {
+			return func() { f.Close() }
+		}
+		f.Close()
+	}
+}
+
 func (b *File) write(doc *cib.Document, now *Snapshot) error {
+	if cib.Packed(now.data) {
+		return fmt.Errorf("%s is compressed, and is only read: unpack a copy to change it", b.Path)
+	}
 	return writeFile(b.Path, cibxml.Write(doc, cibxml.Options{NoDeclaration: !bytes.HasPrefix(now.data, []byte("<?xml"))}))
 }
 
-// writeFile replaces a file in one step, with the mode and owner that it had.
+// writeFile replaces a file in one step, with the mode that it had.
 func writeFile(name string, data []byte) error {
 	if target, err := filepath.EvalSymlinks(name); err == nil {
 		name = target
