@@ -551,6 +551,9 @@ func (d *instance) backend() server.Backend {
 
 // propose has a client's entry applied, and records who changed what.
 func (d *instance) propose(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
+	if d.acceptsRemoval(e) {
+		return 0, command.Outcome{}, errDismissed
+	}
 	if err := d.loop.awaitQuorum(ctx); err != nil {
 		return 0, command.Outcome{}, err
 	}

@@ -308,8 +308,25 @@ func (n *network) doubts() string {
 	if len(say) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s was removed from the cluster, says %s; it waits for the word of %s. If that is so, stop quorated here, empty %s, start it, and join again with a new token",
-		n.d.name, strings.Join(say, ", "), strings.Join(silent, ", "), n.d.paths.nodeDir())
+	return fmt.Sprintf("%s was removed from the cluster, says %s; it waits for the word of %s. If that is so, \"crm cluster leave\" here, and join again with a new token",
+		n.d.name, strings.Join(say, ", "), strings.Join(silent, ", "))
+}
+
+// acceptsRemoval ends the doubts of a node without quorum when an administrator has it leave: that word takes the place of those that
+// are missing. It reports whether the entry was such a word.
+func (d *instance) acceptsRemoval(e *command.Entry) bool {
+	if e.Kind != command.KindMemberRemove || e.MemberRemove == nil || e.MemberRemove.Name != d.name || d.local().Quorate {
+		return false
+	}
+	d.net.mu.Lock()
+	doubts := d.net.doubts()
+	d.net.mu.Unlock()
+	if doubts == "" {
+		return false
+	}
+	d.note("stop", map[string]any{"actor": e.Actor, "name": d.name})
+	d.loop.fail(errDismissed)
+	return true
 }
 
 // formerPeers are those that were removed, as the streams want to know them.

@@ -150,3 +150,42 @@ func TestRemoved_OfTwo(t *testing.T) {
 		})
 	}
 }
+
+// Of three nodes one went on alone and removed the others. One of these hears that from it alone, which is too little, until an
+// administrator has it leave; then it can join again.
+func TestRemoved_LeavesInDoubt(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	defer cancel()
+	a, b, c := newMachine(t), newMachine(t), newMachine(t)
+	a.found()
+	da, db, dc := a.runs(), b.runs(), c.runs()
+	join := func(m *machine, name string) {
+		t.Helper()
+		reply, err := a.client().Token(ctx, api.TokenRequest{Node: name})
+		must(t, err)
+		must(t, m.client().Join(ctx, api.JoinRequest{Token: reply.Token, Node: name, Links: m.links()}))
+	}
+	removes := func(m *machine, name string) bool {
+		_, err := m.client().Propose(ctx, &command.Entry{Kind: command.KindMemberRemove, MemberRemove: &command.MemberRemove{Name: name}})
+		return err == nil
+	}
+	join(b, "beta")
+	join(c, "gamma")
+	three := func(l *api.Local) bool { return len(l.Voters) == 3 && l.Quorate }
+	a.wait(da, three)
+	c.wait(dc, three)
+	b.stop(db)
+	c.stop(dc)
+	a.wait(da, func(*api.Local) bool {
+		_, err := a.client().Recover(ctx, api.RecoverRequest{Dead: []string{"beta", "gamma"}})
+		return err == nil
+	})
+	a.wait(da, func(*api.Local) bool { return removes(a, "gamma") })
+
+	dc = c.start()
+	c.wait(dc, func(l *api.Local) bool { return strings.Contains(fmt.Sprint(l.Waits, l.Warnings), "crm cluster leave") })
+	removes(c, "gamma") // the process ends, perhaps before it answers
+	c.wait(dc, func(l *api.Local) bool { return l.Node == "" && strings.Contains(l.Waits, "gamma was removed") })
+	join(c, "gamma")
+}

@@ -245,7 +245,7 @@ func (s *Shell) cmdStop(c *call) error {
 		}
 		return explain(err)
 	}
-	s.info("this node stops: its resources move first")
+	s.info("this node has stopped in order")
 	return nil
 }
 
@@ -551,7 +551,11 @@ func (s *Shell) cmdLeave(c *call) error {
 	if err != nil {
 		ctx, cancel := context.WithTimeout(c.ctx, leaveTime)
 		defer cancel()
-		if poll(ctx, func() (bool, error) { _, gone := cl.Local(ctx); return errors.Is(gone, client.ErrNotRunning), nil }) != nil {
+		out := func() (bool, error) {
+			l, gone := cl.Local(ctx)
+			return errors.Is(gone, client.ErrNotRunning) || gone == nil && l.Node == "" && l.Waits != "", nil // or it runs on, and tells of its removal
+		}
+		if poll(ctx, out) != nil {
 			return explain(err)
 		}
 	}
