@@ -87,6 +87,8 @@ install_all() {
     put 0644 docs/dist/tmpfiles.conf "$PREFIX/lib/tmpfiles.d/quorate.conf"
     put_beside 0644 docs/dist/crm.bash "$PREFIX/share/bash-completion/completions/crm" "$share/crm.bash"
     put_beside 0644 docs/dist/crm.zsh "$PREFIX/share/zsh/site-functions/_crm" "$share/crm.zsh"
+    # Below /usr, Debian's zsh looks here alone.
+    put_beside 0644 docs/dist/crm.zsh "$PREFIX/share/zsh/vendor-completions/_crm" "$share/crm.zsh"
     put_beside 0644 docs/dist/crm.fish "$PREFIX/share/fish/vendor_completions.d/crm.fish" "$share/crm.fish"
     for f in examples/alerts/*; do put 0755 "$f" "$share/alerts/$(basename "$f")"; done
     for f in examples/audit/* examples/backup/* examples/monitoring/*; do put 0644 "$f" "$PREFIX/share/doc/quorate/$f"; done
@@ -96,7 +98,7 @@ install_all() {
     install -d -m 0755 "$DESTDIR$SYSCONFDIR/quorate"
     # What "crm version --verify" compares. Links are not in it.
     mkdir -p "$DESTDIR$share"
-    sort "$list" | while read -r f; do printf '%s  %s\n' "$(sha256sum "$DESTDIR$f" | cut -d' ' -f1)" "$f"; done > "$DESTDIR$manifest"
+    sort -u "$list" | while read -r f; do printf '%s  %s\n' "$(sha256sum "$DESTDIR$f" | cut -d' ' -f1)" "$f"; done > "$DESTDIR$manifest"
     chmod 0644 "$DESTDIR$manifest"
     [ -n "$DESTDIR" ] || [ ! -d /run/systemd/system ] || {
         systemd-sysusers "$PREFIX/lib/sysusers.d/quorate.conf"
