@@ -133,10 +133,13 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 			failed <- fmt.Errorf("runner: %w", err)
 		}
 	})
-	group.Go(func() {
-		if err := srv.Run(ctx, listener); err != nil {
-			failed <- err
-		}
+	// Clients of a member wait in the socket's queue until its log is open: before that, they would hear that it is in no cluster.
+	serve := sync.OnceFunc(func() {
+		group.Go(func() {
+			if err := srv.Run(ctx, listener); err != nil {
+				failed <- err
+			}
+		})
 	})
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT)
@@ -159,6 +162,9 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 	default:
 		p.log.Info("this node is in no cluster: make one with \"crm cluster init\" or join one with \"crm cluster join\"", "version", version.Version)
 	}
+	if gone != nil || !in {
+		serve()
+	}
 	ended := make(chan error, 1)
 	for {
 		select {
@@ -171,6 +177,7 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 				return &ConfigError{err}
 			}
 			p.adopt(inst)
+			serve()
 			p.log.Info("started", "node", inst.name, "cluster", string(inst.id.Cluster), "version", version.Version)
 			group.Go(func() { ended <- inst.Run(ctx) })
 			group.Go(func() { inst.serveOthers(ctx, srv) })

@@ -40,7 +40,11 @@ func (s *Shell) severalNodes(c *call, verb string, own func(*call) error) (done 
 		}
 		ctx, cancel := context.WithTimeout(c.ctx, waitTime)
 		defer cancel()
-		if err := poll(ctx, func() (bool, error) { _, err := cl.Local(ctx); return err == nil, nil }); err != nil {
+		replayed := func() (bool, error) { // before that, it knows only the members of its last snapshot
+			l, err := cl.Local(ctx)
+			return err == nil && l.Applied >= l.Committed, nil
+		}
+		if err := poll(ctx, replayed); err != nil {
 			return true, fmt.Errorf("the daemon of this node does not answer: %w", err)
 		}
 	}
