@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/quorate/quorate/agents/subprocess"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
@@ -25,6 +27,7 @@ import (
 const (
 	lookEvery   = 5 * time.Minute
 	lookSettle  = time.Minute
+	rpmTime     = 30 * time.Second
 	tellEvery   = 20 * time.Second
 	maxReported = 50 // records of one look, and changes that are kept until somebody has seen them
 )
@@ -33,15 +36,23 @@ const (
 func (p Paths) changedFile() string { return filepath.Join(p.nodeDir(), "files-changed") }
 
 // newWatch watches what only upgrades and administrators change. Keys that the cluster renews by itself are not in it: the audit log has those.
-func newWatch(p Paths, cfg *Config) *integrity.Watch {
+func newWatch(p Paths, cfg *Config, launcher *subprocess.Launcher) *integrity.Watch {
 	w := &integrity.Watch{Store: filepath.Join(p.runnerDir(), "files.json"), Settle: lookSettle, Packages: "/var/lib/dpkg/info",
 		Paths: []string{p.Etc, filepath.Join(p.runnerDir(), "secrets.key")}}
 	w.Paths = append(append(w.Paths, cfg.AgentDirs...), cfg.FenceDirs...)
+	for _, source := range cfg.sources() {
+		if token, isFile := strings.CutPrefix(source.Token, "ref:file:"); isFile {
+			w.Except = append(w.Except, token)
+		}
+	}
 	if p.Root != "" { // one of several nodes on this machine
 		w.Settle = 0
 		return w
 	}
 	w.Paths = append(w.Paths, "/usr/lib/ocf/resource.d", "/usr/lib/ocf/lib", "/usr/sbin/fence_*", "/usr/lib/systemd/system/quorated.service", "/etc/systemd/system/quorated.service*")
+	if _, err := os.Stat(w.Packages); err != nil {
+		w.Ask = askRPM(launcher)
+	}
 	if self, err := os.Executable(); err == nil {
 		prefix := filepath.Dir(filepath.Dir(self))
 		list := filepath.Join(prefix, "share", "quorate", "SHA256SUMS")
@@ -49,6 +60,22 @@ func newWatch(p Paths, cfg *Config) *integrity.Watch {
 		w.Paths = append(w.Paths, self, list, filepath.Join(prefix, "libexec", "quorate"))
 	}
 	return w
+}
+
+// askRPM lists the digests in the packages that have these files (rpm(8), "query options"). Without rpm, or an answer, it lists none.
+func askRPM(launcher *subprocess.Launcher, options ...string) func(paths []string) []byte {
+	return func(paths []string) (list []byte) {
+		ctx, cancel := context.WithTimeout(context.Background(), rpmTime)
+		defer cancel()
+		for _, path := range paths {
+			if !bytes.Contains(list, []byte("  "+path+"\n")) { // each answer has a whole package
+				o, _ := launcher.Exec(ctx, subprocess.Spec{Path: "/usr/bin/rpm", Timeout: rpmTime, Head: subprocess.MaxHead, Label: "package of a changed file",
+					Args: slices.Concat(options, []string{"--query", "--queryformat", `[%{FILEDIGESTS}  %{FILENAMES}\n]`, "--file", path})})
+				list = append(list, o.Stdout.Head...)
+			}
+		}
+		return list
+	}
 }
 
 // watchFiles looks at the files until ctx ends, and records and passes on what was changed.

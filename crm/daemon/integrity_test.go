@@ -2,13 +2,18 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/quorate/quorate/agents/subprocess"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/integrity"
 )
 
 // TestLive_ChangedAgent changes an agent while the daemon is down. Goal: the audit log has it, and the cluster is told.
@@ -56,5 +61,29 @@ func TestLive_ChangedAgent(t *testing.T) {
 	must(t, err)
 	if !found {
 		t.Error("the audit log does not have it")
+	}
+}
+
+// What is as a package of rpm has it was upgraded. The package is entered into a database of the test's own.
+func TestWatch_RPM(t *testing.T) {
+	t.Parallel()
+	if _, err := os.Stat("/usr/bin/rpmbuild"); err != nil {
+		t.Skip("needs rpm and rpmbuild")
+	}
+	dir, work := t.TempDir(), t.TempDir()
+	spec := "Name: a\nVersion: 1\nRelease: 1\nSummary: a\nLicense: MIT\nBuildArch: noarch\n%description\na\n%install\nmkdir -p %{buildroot}DIR\necho new | tee %{buildroot}DIR/a %{buildroot}DIR/b\n%files\nDIR/*\n"
+	must(t, os.WriteFile(filepath.Join(work, "a.spec"), []byte(strings.ReplaceAll(spec, "DIR", dir)), 0o600))
+	build := exec.Command("sh", "-ec", `cd "$0"; export HOME=$0; rpmbuild --dbpath "$0/db" -bb a.spec; rpm --dbpath "$0/db" -i --justdb --nodeps --noplugins rpmbuild/RPMS/*/*.rpm`, work)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	launcher, err := subprocess.New(subprocess.Config{CgroupName: "quorate-rpm-test"})
+	must(t, err)
+	defer launcher.Close()
+	w := integrity.Watch{Paths: []string{dir}, Except: []string{dir + "/token"}, Store: work + "/files", Ask: askRPM(launcher, "--dbpath", work+"/db")}
+	_, err = w.Look(time.Now())
+	must(t, errors.Join(err, os.WriteFile(dir+"/a", []byte("new\n"), 0o600), os.WriteFile(dir+"/b", []byte("other\n"), 0o600), os.WriteFile(dir+"/token", nil, 0o600)))
+	if list, err := w.Look(time.Now().Add(time.Minute)); err != nil || len(list) != 2 || !list[0].Upgraded || list[1].Upgraded {
+		t.Errorf("Look() = %+v, %v; want a upgraded and b changed", list, err)
 	}
 }

@@ -75,7 +75,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		}
 	}()
 	// Before anything is opened: whatever this process inherited is not for agents.
-	if err := subprocess.Seal(); err != nil {
+	if err := errors.Join(subprocess.Seal(), noCoreDumps()); err != nil {
 		return err
 	}
 	p := PathsOf(o.Root)
@@ -159,7 +159,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 			log.Error("audit log", "error", err)
 		}
 	})
-	group.Go(func() { watchFiles(ctx, p, newWatch(p, cfg), auditLog, log.Named("files")) })
+	group.Go(func() { watchFiles(ctx, p, newWatch(p, cfg, launcher), auditLog, log.Named("files")) })
 	if keeper != nil {
 		group.Go(func() { keeper.Run(ctx) })
 		if cfg.Watchdog.Disk != "" {
@@ -366,9 +366,15 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	if err != nil {
 		return nil, err
 	}
+	profiles, err := openProfiles(p, cfg.Profiles, launcher)
+	if err != nil {
+		return nil, err
+	}
+	// This very program, also when its file was replaced by another release.
+	fetcher := &runner.Fetcher{Path: "/proc/self/exe", Args: []string{"fetch"}, User: user, Sources: cfg.sources()}
 	secrets, err := runner.NewSecrets(runner.SecretsConfig{Directories: []string{filepath.Join(p.Etc, "secrets")},
 		Credentials: os.Getenv("CREDENTIALS_DIRECTORY"), Environment: []string{"QUORATE_SECRET_*"},
-		Exec: cfg.SecretHelpers, Launcher: launcher, Key: sealKey})
+		Exec: cfg.SecretHelpers, Launcher: launcher, Fetcher: fetcher, Key: sealKey})
 	if err != nil {
 		return nil, err
 	}
@@ -391,7 +397,7 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	}
 	return runner.New(runner.Config{Watchdog: dog, Started: started, Fencings: p.fencingsDir(), Host: host, Classes: map[string]agents.Agent{agents.ClassOCF: ocfAgent, agents.ClassFence: fenceAgent,
 		agents.ClassLSB: scripts, agents.ClassAlert: alerts, agents.ClassSystemd: units, agents.ClassService: service.New(units, scripts)},
-		Secrets: secrets, Audit: log, Logger: hc, Names: &runner.Names{Launcher: launcher, Programs: programs}, Dumps: &runner.DumpsConfig{Directory: dumps, Recipients: filepath.Join(p.Etc, "backup-recipients"), Launcher: launcher}})
+		Secrets: secrets, Profile: profiles, Audit: log, Logger: hc, Names: &runner.Names{Launcher: launcher, Programs: programs}, Dumps: &runner.DumpsConfig{Directory: dumps, Recipients: filepath.Join(p.Etc, "backup-recipients"), Launcher: launcher}})
 }
 
 // openAudit opens the audit log; its signing key is made at the first start.

@@ -30,6 +30,10 @@ type Watch struct {
 	// them says was upgraded.
 	Manifests []string
 	Packages  string
+	// Ask returns such a list for files, from a package manager that keeps none as text; nil = there is none.
+	Ask func(paths []string) []byte
+	// Except are files that programs renew by themselves.
+	Except []string
 	// Settle is how old a change must be to be told: an upgrade writes its files before its lists.
 	Settle time.Duration
 
@@ -117,7 +121,7 @@ func (w *Watch) Look(now time.Time) ([]Change, error) {
 		}
 	}
 	for path, old := range w.files {
-		if !seen[path] {
+		if !seen[path] && !slices.Contains(w.Except, path) {
 			out = append(out, Change{Path: path, What: "is gone", Was: old.SHA256})
 		}
 	}
@@ -157,7 +161,7 @@ func (w *Watch) list() (out []string) {
 				if err != nil || len(out) >= maxFiles {
 					return nil // what cannot be listed counts as gone
 				}
-				if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && path != w.Store {
+				if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && path != w.Store && !slices.Contains(w.Except, path) {
 					out = append(out, path)
 				}
 				return nil
@@ -227,6 +231,13 @@ func (w *Watch) judge(changes []Change, now map[string]file) {
 		if text, err := os.ReadFile(name); err == nil {
 			look(text, func(f file) string { return f.SHA256 })
 		}
+	}
+	if w.Ask != nil {
+		var paths []string
+		for _, c := range changes {
+			paths = append(paths, c.Path)
+		}
+		look(w.Ask(paths), func(f file) string { return f.SHA256 })
 	}
 	lists, _ := filepath.Glob(filepath.Join(w.Packages, "*.md5sums"))
 	for _, name := range lists {

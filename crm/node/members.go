@@ -99,6 +99,9 @@ func (m *members) config() membership.Config {
 	if len(cfg.Boot) > membership.MaxBoot {
 		cfg.Boot = cfg.Boot[:membership.MaxBoot]
 	}
+	for i, name := range s.Links[:min(len(s.Links), membership.MaxLinks)] {
+		cfg.Ranks[i] = s.Document.Config.Cluster.Link(name).Rank()
+	}
 	m.names = map[membership.NodeID]string{}
 	self := false
 	for _, k := range known {
@@ -151,7 +154,7 @@ func knownOf(s *command.State) []Known {
 		}
 		k := Known{Name: mem.Name, Node: membership.NodeID(mem.NodeID), Raft: membership.RaftID(mem.RaftID), Key: mem.Key}
 		if c := s.Document.Config.Node(mem.Name); c != nil {
-			k.Links = c.Links
+			k.Links = s.Document.Config.Cluster.Joining(c)
 		}
 		out = append(out, k)
 	}

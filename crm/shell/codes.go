@@ -107,6 +107,7 @@ var errorCodes = []errorCode{
 	{codeElsewhere, "The command is one of another shell, or of an older one. What it is for is done in another way here.", "", nil},
 
 	{codeWeak, "The cluster works, and has settings that put data or services at risk.", "Each finding above has the command that mends it.", nil},
+	{"unhealthy", "Something is wrong with nodes, links, keys, clocks or the disk: each has a line above.", "`crm top` says what to do about each.", nil},
 	{"bad-backup", "The backup cannot be used: the key is another one, the file is damaged, or somebody else has signed it.", "`crm backup list` lists older ones; `crm backup verify` tries one.", nil},
 
 	// What causeOf finds by the type of an error.

@@ -256,7 +256,7 @@ func (j *joining) fill(cluster bool, found []string, ask asker) error {
 		missing = append(missing, fmt.Errorf("this machine has the addresses %s: say which is to be used, with --link lan=ADDRESS", strings.Join(found, ", ")))
 	}
 	if len(missing) > 0 {
-		return &errorList{errs: missing}
+		return coded("failed", &errorList{errs: missing}, "")
 	}
 	return nil
 }

@@ -107,7 +107,7 @@ func (s *Shell) cmdVersion(c *call) error {
 		s.printf("The list of files is signed by %s.\n", key)
 	}
 	if len(bad) > 0 {
-		return &errorList{bad}
+		return coded("not-installed", &errorList{bad}, "")
 	}
 	if !c.json {
 		s.printf("All %s are as they were installed.\n", number(v.Files, "file"))
