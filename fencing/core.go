@@ -51,6 +51,8 @@ type Order struct {
 	Own bool
 	// Alone says that there is no quorum without the target. Then its watchdog proves nothing: it may go on as well as this node.
 	Alone bool
+	// Dark is how long a reboot leaves the target off at least, so that its silence can be noticed before it is back.
+	Dark time.Duration
 	// Level is the first that is tried: Answer.Next of a success that turned out to be none.
 	Level int
 }
@@ -140,6 +142,7 @@ type job struct {
 	target    string
 	action    Action
 	timeout   time.Duration
+	dark      time.Duration
 	started   Instant
 	own       bool // the target is this node
 	cancelled bool // nobody waits for it any more, but a run is under way
@@ -286,7 +289,7 @@ func (c *Core) Start(o Order, now Instant) {
 		timeout = DefaultTimeout
 	}
 	j := &job{id: o.ID, orders: []string{o.ID}, target: o.Target, action: o.Action, timeout: min(timeout, MaxTimeout), started: c.now,
-		levels: levels, level: min(o.Level, len(levels)-1), notBefore: c.now, own: o.Own}
+		levels: levels, level: min(o.Level, len(levels)-1), notBefore: c.now, own: o.Own, dark: o.Dark}
 	if o.Action != On && o.Delay >= 0 && j.level == 0 {
 		wait := o.Delay
 		// Only the first device delays: the delay is there to win or lose a race, not to slow the way out.
@@ -370,7 +373,7 @@ func (c *Core) switchOn(j *job) {
 		if d := c.device(id); d == nil || d.NoReboot || d.Elapsed > 0 {
 			continue
 		}
-		c.jobs = append(c.jobs, &job{id: j.id, target: j.target, action: On, timeout: j.timeout, started: c.now, notBefore: c.now, after: true,
+		c.jobs = append(c.jobs, &job{id: j.id, target: j.target, action: On, timeout: j.timeout, started: c.now, notBefore: c.now.Add(j.dark), after: true,
 			levels: j.levels, level: j.level, steps: []step{{device: id, action: On, number: len(level) + i}}})
 	}
 }

@@ -60,6 +60,14 @@ func (f *fencer) lives(o *fenceOrder, a *fencing.Answer) bool {
 	return slices.ContainsFunc(p.Links, func(l membership.LinkView) bool { return f.n.now.Sub(l.Heard) < doubtBeats*f.n.mem.timing.Interval })
 }
 
+// dark is how long a target that is heard stays off: one that is back sooner would join before its fencing is told.
+func (f *fencer) dark(o *fenceOrder) time.Duration {
+	if !f.lives(o, &fencing.Answer{}) {
+		return 0
+	}
+	return doubtBeats*f.n.mem.timing.Interval + doubtPause
+}
+
 // doubting reports whether a device has said that a node is off, and only its silence is waited for.
 func (f *fencer) doubting(target string) bool {
 	for _, o := range f.orders {

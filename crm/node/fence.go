@@ -266,7 +266,7 @@ func (f *fencer) begin() {
 		f.asked++
 		f.core.Start(fencing.Order{ID: id, Target: o.p.Target, Action: fencing.Action(o.p.FenceOp),
 			Timeout: time.Duration(timeout) * time.Millisecond, Delay: fenceDelay(&o.p), Own: strings.EqualFold(o.p.Target, f.n.cfg.Name),
-			Alone: f.n.votes.oneOfTwo(o.p.Target), Level: o.belied.Next,
+			Alone: f.n.votes.oneOfTwo(o.p.Target), Level: o.belied.Next, Dark: f.dark(o),
 			// The incarnation was drawn at random by who started this process.
 			Random: mix(uint64(f.n.cfg.Incarnation) + f.asked)}, f.n.now)
 	}

@@ -577,3 +577,29 @@ func TestFencing_DiskWithoutWatchdog(t *testing.T) {
 		}
 	}
 }
+
+// A node that ran until it was switched off gets power again only when it has been found silent.
+func TestFencing_SilentBeforeOn(t *testing.T) {
+	h := newHarness(t, 3, "", primitive("power", ""), "")
+	h.metadata["fence_x"] = strings.Replace(harnessMetadata, `<action name="reboot"/>`, `<action name="reboot"/><action name="status"/>`, 1)
+	h.run(30*time.Second, h.settled)
+	victim, on := h.follower(), false
+	h.fence = func(_ string, req agents.Request) (agents.Result, time.Duration) {
+		victim.dead = victim.dead || req.Operation == agents.OpOff
+		on = on || req.Operation == agents.OpOn
+		if req.Operation == agents.OpStatus {
+			return agents.Result{RC: fencePlugOff}, hop
+		}
+		return agents.Result{}, hop
+	}
+	now, wall := h.clock()
+	if _, err := h.leader().n.Propose(now, wall, &command.Entry{Kind: command.KindAttributes, Actor: "uid:0",
+		Attributes: []command.Attribute{{Node: victim.name, Name: "terminate", Value: "true"}}}); err != nil {
+		t.Fatal(err)
+	}
+	h.run(20*time.Second, func() bool { return on })
+	h.run(doubtPause, nil)
+	if list := h.history(); len(list) != 1 || !list[0].OK {
+		t.Errorf("history when it is switched on: %+v", list)
+	}
+}

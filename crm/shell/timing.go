@@ -151,6 +151,9 @@ func lossOf(st *command.State, node, leader string, now time.Time) ([]span, erro
 
 // fencingSpan is how long the devices for a node may take together.
 func fencingSpan(st *command.State, node string) span {
+	if n := st.Document.Config.Node(node); n != nil && n.Witness {
+		return span{what: "fencing", why: "a witness runs nothing, and is not fenced"}
+	}
 	timeout := fencing.DefaultTimeout
 	if ms, err := cib.ParseInterval(cib.EffectiveProperty(st.Document, "fencing-timeout")); err == nil && ms > 0 {
 		timeout = time.Duration(ms) * time.Millisecond

@@ -136,7 +136,7 @@ func (l *ledger) down(m *machine) {
 	for _, name := range l.order {
 		delete(l.rows[name].active, m.name)
 	}
-	if l.w.power.kind == fenceWatchdog {
+	if l.w.power.watchdog() > 0 {
 		for _, name := range l.order {
 			if r := l.rows[name]; r.last == m.name {
 				r.off = true

@@ -57,6 +57,7 @@ type machine struct {
 	runs     map[string]*run         // of the runner, by id
 	runOrder []string
 
+	slot      slot
 	feedUntil time.Duration // until when the runner feeds the watchdog, by the clock of the machine
 	fed       time.Duration // when it fed it last; 0 = the watchdog does not run
 
@@ -200,7 +201,7 @@ func (m *machine) start() {
 	settings.Doubted = log.Doubted()
 	n, err := node.New(node.Config{
 		Name: m.name, NodeID: m.id, RaftID: m.raft, Incarnation: p.inc, Boot: fmt.Sprintf("%s-%d", m.name, m.boot),
-		Storage: log, State: state, Replica: settings, Known: m.known, KnownLinks: linkNames[:], Watchdog: w.power.watchdog(),
+		Storage: log, State: state, Replica: settings, Known: m.known, KnownLinks: linkNames[:], Watchdog: w.power.watchdog(), SharedDisk: w.power.kind == fenceDisk,
 	}, 0, p.wall())
 	if err != nil {
 		w.violate("contract", "%s: start: %v", m.name, err)

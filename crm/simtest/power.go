@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // fenceKind is what the fence devices of a world are like.
@@ -19,7 +20,8 @@ const (
 	fenceNoReboot                  // its agent switches off and on only, and starts after a random delay
 	fenceLevels                    // the device of the first level of the topology never works
 	fenceWatchdog                  // there is none: machines have watchdogs
-	fenceKinds                     // their number
+	fenceKinds                     // the number of those that a seed chooses from
+	fenceDisk                      // machines have watchdogs and a shared disk
 )
 
 // powerSwitch is the fence device with its log.
@@ -51,6 +53,8 @@ func (s *powerSwitch) definition() (devices, topology string) {
 		return fmt.Sprintf(device, "power", fmt.Sprintf(parameter, "power", "pcmk_delay_max", "200ms")), ""
 	case fenceWatchdog:
 		return "", ""
+	case fenceDisk:
+		return strings.Replace(fmt.Sprintf(device, "power", ""), "fence_sim", command.DiskAgent, 1), ""
 	case fenceLevels:
 		return fmt.Sprintf(device, "dead", fmt.Sprintf(parameter, "dead", "works", "no")) + fmt.Sprintf(device, "power", ""),
 			`<fencing-level id="l1" index="1" target-pattern="n.*" devices="dead"/><fencing-level id="l2" index="2" target-pattern="n.*" devices="power"/>`
@@ -89,6 +93,10 @@ func (s *powerSwitch) run(m *machine, r *run) {
 	switch req.Operation {
 	case agents.OpOff, agents.OpReboot:
 		w.tell("%s asks the switch: %s %s", m.name, req.Operation, target)
+		if s.kind == fenceDisk {
+			s.poison(m, r)
+			return
+		}
 		s.twice(m, r)
 		s.early(m, target)
 		if s.crash {

@@ -14,7 +14,7 @@ const (
 
 // watchdog is the time of the machines' watchdogs; 0 = they have none.
 func (s *powerSwitch) watchdog() time.Duration {
-	if s.kind == fenceWatchdog || s.w.cfg.watchdogs {
+	if s.kind == fenceWatchdog || s.kind == fenceDisk || s.w.cfg.watchdogs {
 		return watchdogTime
 	}
 	return 0
@@ -22,7 +22,7 @@ func (s *powerSwitch) watchdog() time.Duration {
 
 // relied is the property that says how long the others wait.
 func (s *powerSwitch) relied() string {
-	if s.watchdog() > 0 {
+	if s.watchdog() > 0 && s.kind != fenceDisk {
 		return "-1"
 	}
 	return "0"
@@ -31,11 +31,12 @@ func (s *powerSwitch) relied() string {
 // feed takes over until when the watchdog may be fed, and starts it if it does not run.
 func (m *machine) feed(p *process, until membership.Instant) {
 	m.feedUntil = p.when(until)
-	if !m.on {
+	if !m.on || m.fed == 0 && m.slot.lost {
 		return
 	}
 	if m.fed == 0 {
 		m.fed = max(m.w.now, 1)
+		m.slot.poisoned = false // that was for an earlier boot
 		boot := m.boot
 		m.w.tell("%s watchdog armed", m.name)
 		m.w.after(feedEvery, func() { m.watch(boot) })
@@ -50,11 +51,12 @@ func (m *machine) watch(boot int) {
 	if m.boot != boot || m.fed == 0 {
 		return
 	}
-	if w.now < m.feedUntil {
+	ends := m.lookAtSlot()
+	if w.now < max(m.feedUntil, m.slot.allowed) {
 		m.fed = w.now
 	}
 	expires := watchdogTime + watchdogTime/1e6*time.Duration(m.drift)
-	if w.now < m.fed+expires {
+	if w.now < m.fed+expires && !ends {
 		w.after(min(feedEvery, m.fed+expires-w.now), func() { m.watch(boot) })
 		return
 	}
