@@ -46,3 +46,19 @@ func TestStarted_AddressOfAName(t *testing.T) {
 	l.write("zone", "10.0.0.2", 0o600)
 	l.want("stop", l.ask(agents.OpStop, addr("ref:dns:db.test")), agents.RCOK)
 }
+
+// A stop waits only so long for a store, and then goes on with the password of the start.
+func TestStarted_SlowStore(t *testing.T) {
+	l := newLab(t)
+	launcher := must(subprocess.New(subprocess.Config{Cgroup: "none"}))
+	defer launcher.Close()
+	s := l.r.cfg.Secrets
+	s.cfg.Launcher, s.cfg.Exec, s.patience = launcher, map[string][]string{"vault": {l.path("vault")}}, 0
+	params := map[string]string{"addr": "10.0.0.1", "pw": "ref:vault:db#pw"}
+	l.write("vault", "#!/bin/sh\necho first\n", 0o755)
+	l.want("start", l.ask(agents.OpStart, params), agents.RCOK, "10.0.0.1")
+	l.write("vault", "#!/bin/sh\necho late\n", 0o755)
+	if l.want("stop", l.ask(agents.OpStop, params), agents.RCOK); l.stopped() != "first" {
+		t.Errorf("stopped with %q", l.stopped())
+	}
+}

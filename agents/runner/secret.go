@@ -51,11 +51,16 @@ type SecretsConfig struct {
 // execTimeout bounds a program that gives a secret. An operation that waits for one has its own time after that.
 const execTimeout = 20 * time.Second
 
+// keptPatience is how long all sources together may take for a resource that has its values from its start. It is well below
+// executor.RunnerMargin: a store that hangs must not make monitors fail, or a stop, for which the node would be fenced.
+const keptPatience = 6 * time.Second
+
 // Secrets resolves references at the moment of use. Its methods may be called by several goroutines.
 type Secrets struct {
-	cfg   SecretsConfig
-	owner subprocess.Owner
-	env   func(string) (string, bool)
+	cfg      SecretsConfig
+	owner    subprocess.Owner
+	env      func(string) (string, bool)
+	patience time.Duration // keptPatience
 }
 
 // NewSecrets checks the configuration. Directories need not exist yet.
@@ -73,7 +78,7 @@ func NewSecrets(cfg SecretsConfig) (*Secrets, error) {
 			return nil, fmt.Errorf("secret helper %s: the program must be named by an absolute path in its shortest form", name)
 		}
 	}
-	return &Secrets{cfg: cfg, owner: subprocess.CurrentOwner(), env: os.LookupEnv}, nil
+	return &Secrets{cfg: cfg, owner: subprocess.CurrentOwner(), env: os.LookupEnv, patience: keptPatience}, nil
 }
 
 // SealKey is the public key to which stored secrets are sealed; nil = there is none.
@@ -95,18 +100,18 @@ func (s *Secrets) Resolve(ctx context.Context, params map[string]string, stored 
 // be resolved now.
 func (s *Secrets) resolve(ctx context.Context, params map[string]string, stored map[string][]byte, kept map[string]string) (plain map[string]string, secrets map[string]agents.Secret, err error) {
 	plain = make(map[string]string, len(params))
+	began := time.Now()
 	for _, name := range slices.Sorted(maps.Keys(params)) {
 		ref, found := strings.CutPrefix(params[name], SecretPrefix)
 		if !found {
 			plain[name] = params[name]
 			continue
 		}
-		// An address says what was started, not how to get at it: with a newer one a stop would leave the old one up.
 		value, known := kept[name]
-		if !known || !strings.HasPrefix(ref, "dns:") {
-			if now, failure := s.one(ctx, ref, stored); failure == nil || !known {
-				value, err = now, failure
-			}
+		if known {
+			value = s.newer(ctx, began, ref, stored, value)
+		} else {
+			value, err = s.one(ctx, ref, stored)
 		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("parameter %s: %w: %w", name, ErrSecret, err)
@@ -117,6 +122,20 @@ func (s *Secrets) resolve(ctx context.Context, params map[string]string, stored 
 		secrets[name] = agents.NewSecret(value)
 	}
 	return plain, secrets, nil
+}
+
+// newer returns what a reference of an active resource leads to now, if that can be had soon, and else the value that was kept.
+func (s *Secrets) newer(ctx context.Context, began time.Time, ref string, stored map[string][]byte, kept string) string {
+	// An address says what was started, not how to get at it: with a newer one a stop would leave the old one up.
+	if s == nil || strings.HasPrefix(ref, "dns:") {
+		return kept
+	}
+	ctx, cancel := context.WithDeadline(ctx, began.Add(s.patience))
+	defer cancel()
+	if value, err := s.one(ctx, ref, stored); err == nil {
+		return value
+	}
+	return kept
 }
 
 // possible is resolve for a stop, which must not fail for want of a secret that the agent may not need for it: what cannot be

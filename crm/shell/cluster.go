@@ -414,11 +414,11 @@ func (s *Shell) cmdHealth(c *call) error {
 		if err := s.printJSON(v); err != nil || v.Healthy {
 			return err
 		}
-		return &errorList{bad}
+		return coded("unhealthy", &errorList{bad}, "")
 	}
 	s.showHealth(l)
 	if len(bad) > 0 {
-		return &errorList{bad}
+		return coded("unhealthy", &errorList{bad}, "")
 	}
 	s.printf("All is well: %s is quorate, peers reachable on all links: %d.\n", l.Cluster, len(l.Peers))
 	return nil

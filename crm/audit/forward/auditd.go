@@ -21,9 +21,9 @@ const (
 	maxAuditdField, maxAuditdText = 128, 2500
 )
 
-// auditd writes a record as NAME=VALUE for ausearch and aureport.
+// auditd writes a record as NAME=VALUE for ausearch and aureport. These would decode a field called hash as text.
 func auditd(r *audit.Record) []byte {
-	out := fmt.Appendf(nil, "app=quorate op=%s event_id=%d seq=%d hash=%s", word(r.Event, 64), audit.EventOf(r.Event).ID, r.Seq, lineHash(r.Line))
+	out := fmt.Appendf(nil, "app=quorate op=%s event_id=%d seq=%d sha256=%s", word(r.Event, 64), audit.EventOf(r.Event).ID, r.Seq, lineHash(r.Line))
 	put := func(name, value string, most int) {
 		// What could be taken for the end of a value, or for another field, is written in hex, as libaudit does it.
 		if value = value[:min(len(value), most)]; strings.ContainsFunc(value, func(c rune) bool { return c <= ' ' || c > '~' || strings.ContainsRune(`"'=`, c) }) {

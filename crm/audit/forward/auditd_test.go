@@ -37,7 +37,7 @@ func TestRun_Auditd(t *testing.T) {
 		if err != nil || len(list) != 1 || list[0].Header.Type != 1121 || n > 8560 {
 			t.Fatalf("%d bytes: %v, %v", n, list, err)
 		}
-		want := `^app=quorate op=denied event_id=31 seq=1 hash=\w{64} acct="joe" resource=[0-9A-F]+ verb="resource:stop" data=[0-9A-F]+ res=failed\x00$`
+		want := `^app=quorate op=denied event_id=31 seq=1 sha256=\w{64} acct="joe" resource=[0-9A-F]+ verb="resource:stop" data=[0-9A-F]+ res=failed\x00$`
 		if !regexp.MustCompile(want).Match(list[0].Data) {
 			t.Errorf("message %q", list[0].Data)
 		}
