@@ -114,3 +114,31 @@ func eachParams(c *Configuration, f func([]AttributeSet)) {
 		}
 	}
 }
+
+// Unhide puts the values of stored back into r where WithoutSecrets left Hidden. It reports whether r has something else in such a place.
+func Unhide(r, stored *Resource) (other bool) {
+	each := func(of *Resource, f func(key [3]string, p *NVPair)) {
+		eachParams(&Configuration{Resources: []*Resource{of}}, func(sets []AttributeSet) {
+			for i := range sets {
+				for j := range sets[i].Pairs {
+					p := &sets[i].Pairs[j]
+					f([3]string{sets[i].ID, p.ID, p.Name}, p)
+				}
+			}
+		})
+	}
+	hidden := map[[3]string]string{}
+	each(stored, func(key [3]string, p *NVPair) {
+		if Hides(p.Name, p.Value) {
+			hidden[key] = p.Value
+		}
+	})
+	each(r, func(key [3]string, p *NVPair) {
+		if value, ok := hidden[key]; ok && p.Value == Hidden {
+			p.Value = value
+		} else if ok {
+			other = true
+		}
+	})
+	return other
+}

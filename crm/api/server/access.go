@@ -159,6 +159,24 @@ func (s *Server) xmlWithoutSecrets(ctx context.Context, id acl.Identity, data []
 	return data, nil
 }
 
+// unhide lets an operator give orders to a resource whose password he sees as cib.Hidden. Any other value there is refused, the right
+// one too, so that he cannot try them out.
+func (s *Server) unhide(ctx context.Context, id acl.Identity, c *command.Config) error {
+	p := s.policy(ctx)
+	if c == nil || p.Document == nil || p.Sees(id) || p.Reads(id) {
+		return nil
+	}
+	for _, x := range c.Changes {
+		if x.Kind != cib.KindResource || x.Object == nil || x.Object.Resource == nil {
+			continue
+		}
+		if stored, ok := cib.FindObject(&p.Document.Config, x.Kind, x.ID); ok && cib.Unhide(x.Object.Resource, stored.Resource) {
+			return s.denied(&acl.DeniedError{Identity: id, Verb: acl.ConfigWrite, Object: acl.Object{x.ID}}, api.PathPropose)
+		}
+	}
+	return nil
+}
+
 // restore has the changes of somebody who sees a part of the configuration keep what he does not see.
 func restore(p *acl.Policy, id acl.Identity, st *command.State, c *command.Config) error {
 	after, err := cib.Apply(st.Document, c.Changes)

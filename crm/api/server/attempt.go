@@ -35,8 +35,8 @@ func (s *Server) attempt(r *http.Request, p *acl.Policy, id acl.Identity) *acl.D
 			out.Verb, out.Object = nodeOrders[o.Order].verb, acl.Object{"node:" + o.Node}
 		}
 	case api.PathPropose:
-		e := new(command.Entry)
-		if read(r, e) != nil || !errors.As(touched(st, e, s.readsAll(r.Context(), id)).Authorize(p, id, e), &out) {
+		e, err := readEntry(r)
+		if err != nil || !errors.As(touched(st, e, s.readsAll(r.Context(), id)).Authorize(p, id, e), &out) {
 			return nil
 		}
 	}

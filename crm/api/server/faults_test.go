@@ -75,7 +75,10 @@ func TestRoleToStop(t *testing.T) {
 		t.Errorf("he sees %d %s", w.Code, w.Body.String())
 	}
 	role := func(value string) func(c *cib.Configuration) {
-		return func(c *cib.Configuration) { cib.SetValue(c, &c.Resources[0].Meta, "web-m", "target-role", value) }
+		return func(c *cib.Configuration) {
+			cib.SetValue(c, &c.Resources[0].Params, "web-p", "password", cib.Hidden) // as he got it
+			cib.SetValue(c, &c.Resources[0].Meta, "web-m", "target-role", value)
+		}
 	}
 	if code, text := f.edit(stan, false, role("Stopped")); code != http.StatusOK {
 		t.Errorf("stop: %d %s", code, text)

@@ -193,6 +193,7 @@ func TestRefusal_NamesTheAttempt(t *testing.T) {
 			{api.PathPropose, edited(seen, func(c *cib.Configuration) { cib.SetValue(c, &c.Nodes[0].Attributes, "nodes-1", "standby", "on") }), "node:standby node:n1"},
 			{api.PathPropose, &command.Entry{Kind: command.KindForget, Forget: &command.Forget{Resource: "web"}}, "history:forget web"},
 			{api.PathPropose, &command.Entry{Kind: command.KindConfig, Config: &command.Config{}}, "config:write"},
+			{api.PathPropose, &command.Entry{Kind: command.KindForget}, "config:write"},
 			{api.PathPropose, "nonsense", "config:write"},
 			{api.PathResourceDo, api.ResourceOrder{Resource: "web", Order: "start"}, "resource:start web"},
 			{api.PathResourceDo, api.ResourceOrder{Resource: "made-up", Order: "start"}, "resource:start"},
@@ -212,7 +213,8 @@ func TestRefusal_NamesTheAttempt(t *testing.T) {
 // No body makes the server panic, and none lets a reader change anything.
 func FuzzBodies(f *testing.F) {
 	for _, body := range []string{`{"resource":"web","order":"move","node":"n1"}`, `{"node":"n1","order":"standby"}`, `null`,
-		fmt.Sprintf(`{"Kind":%d,"Config":{"Changes":[{"Kind":"resource","ID":"web","Object":{}}]}}`, command.KindConfig)} {
+		fmt.Sprintf(`{"Kind":%d,"Config":{"Changes":[{"Kind":"resource","ID":"web","Object":{}}]}}`, command.KindConfig),
+		fmt.Sprintf(`{"Kind":%d,"Config":{"Changes":[{"Kind":"resource","ID":"web","Object":{"Resource":{"ID":"web","Members":[null]}}}]}}`, command.KindConfig)} {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -230,4 +232,19 @@ func FuzzBodies(f *testing.F) {
 			}
 		}
 	})
+}
+
+// A password that stands in the open, as in an upgraded cluster, does not keep an operator from his work.
+func TestOperator_HiddenPassword(t *testing.T) {
+	f := newFixture(t)
+	stop := func(c *cib.Configuration) {
+		cib.SetValue(c, &c.Resources[0].Meta, "web-meta", "target-role", "Stopped")
+	}
+	if w := f.ask(callers()["operator"], "POST", api.PathPropose, edited(f.state, stop)); w.Code != http.StatusForbidden {
+		t.Errorf("with the password guessed: %d %s", w.Code, w.Body)
+	}
+	w := f.ask(callers()["operator"], "POST", api.PathPropose, edited(withoutSecrets(f.state), stop))
+	if v, _ := cib.Value(f.state.Document.Config.Resources[0].Params, "password"); w.Code != http.StatusOK || v != "hunter2" {
+		t.Errorf("as he sees it: %d %s, then the password is %q", w.Code, w.Body, v)
+	}
 }

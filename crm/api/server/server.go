@@ -283,10 +283,6 @@ func (s *Server) door(e api.Endpoint, h handler) http.Handler {
 			s.fail(w, http.StatusForbidden, refusal(errRevoked))
 			return
 		}
-		if e.Path == api.PathPropose && s.onlooker(r.Context(), id) {
-			s.reply(w, s.refuseChange(w, r, id))
-			return
-		}
 		sees, err := s.enter(r, id, e)
 		if err != nil {
 			s.reply(w, err)
@@ -578,9 +574,28 @@ func (s *Server) local(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 	return write(w, r, l)
 }
 
-func (s *Server) propose(w http.ResponseWriter, r *http.Request, id acl.Identity) error {
+// readEntry reads a proposed entry. JSON and CBOR can say null for a member of a group, which no other form of the configuration can.
+func readEntry(r *http.Request) (*command.Entry, error) {
 	e := new(command.Entry)
-	if err := read(r, e); err != nil {
+	if err := read(r, e); err != nil || e.Config == nil {
+		return e, err
+	}
+	for _, c := range e.Config.Changes {
+		if c.Object != nil && c.Object.Resource != nil && hollow(c.Object.Resource) {
+			return nil, &badRequest{fmt.Errorf("a member of %q is null", c.ID)}
+		}
+	}
+	return e, nil
+}
+
+func hollow(r *cib.Resource) bool { return r == nil || slices.ContainsFunc(r.Members, hollow) }
+
+func (s *Server) propose(w http.ResponseWriter, r *http.Request, id acl.Identity) error {
+	e, err := readEntry(r)
+	if err != nil {
+		return err
+	}
+	if err := s.unhide(r.Context(), id, e.Config); err != nil {
 		return err
 	}
 	index, err := s.submit(r.Context(), id, e)
