@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/helper"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/version"
@@ -38,6 +39,11 @@ type cluster struct {
 	old     bool // there may be a newer state already
 }
 
+// connect returns a client of the daemon that the environment names.
+func connect() *client.Client {
+	return helper.Client(os.Getenv(helper.HostVariable), client.Socket(os.Getenv), os.Stderr)
+}
+
 // open loads the document. The returned function ends the work.
 func open() (*cluster, func(), error) { return openWith(false) }
 
@@ -51,7 +57,7 @@ func openWith(stale bool) (*cluster, func(), error) {
 	} else if file != "" {
 		c.backend = &editor.File{Path: file}
 	} else {
-		c.client = client.New(client.Socket(os.Getenv))
+		c.client = connect()
 		c.backend = &editor.Live{Client: c.client}
 	}
 	load := c.backend.Load
@@ -95,7 +101,7 @@ func openAttribute(name string, stale bool) (*cluster, func(), error) {
 		return open()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
-	c := &cluster{ctx: ctx, client: client.New(client.Socket(os.Getenv))}
+	c := &cluster{ctx: ctx, client: connect()}
 	c.backend = &editor.Live{Client: c.client}
 	err := c.reload(name, stale)
 	var refused *client.Error

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
@@ -19,7 +18,7 @@ import (
 // openView is open for tools that only look: where there is no leader with quorum they show what this node knew last.
 func openView() (*cluster, func(), error) {
 	if file, err := workFile(); err == nil && file == "" {
-		l, err := client.New(client.Socket(os.Getenv)).Local(context.Background())
+		l, err := connect().Local(context.Background())
 		if err == nil && l.ClusterID != "" && (!l.Quorate || l.Leader == "") {
 			return openWith(true) // nobody would answer for long
 		}

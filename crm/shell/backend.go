@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/helper"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
@@ -30,9 +31,9 @@ func (s *Shell) source() editor.Backend {
 	if name := s.cfg.Getenv("CIB_file"); name != "" {
 		return &editor.File{Path: name}
 	}
-	b := &editor.Live{Client: client.New(s.socket()), Metadata: s.metadata, Sealed: s.saySealed}
-	if s.opts.host != "" {
-		b.Client = client.NewThrough(s.opts.host, s.dialHost)
+	b := &editor.Live{Client: s.cfg.Client, Metadata: s.metadata, Sealed: s.saySealed}
+	if b.Client == nil {
+		b.Client = helper.Client(s.opts.host, s.socket(), s.err)
 	}
 	return b
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/crm/helper"
 )
 
 // This file and runagent.go alone of the package start programs: the editor, a filter, dot, and, when the shell works on a
@@ -208,7 +210,9 @@ func journal(ctx context.Context, from, to time.Time) ([]byte, error) {
 // cmdWeb has the helper serve the page, or print the metrics.
 func (s *Shell) cmdWeb(c *call) error {
 	args := append([]string{c.cmd.name}, c.args...)
-	if s.opts.socket != "" {
+	if s.opts.host != "" {
+		args = append([]string{c.cmd.name, "--host", s.opts.host}, c.args...)
+	} else if s.opts.socket != "" {
 		args = append([]string{c.cmd.name, "--socket", s.opts.socket}, c.args...)
 	}
 	return s.handOver(c.ctx, args)
@@ -216,7 +220,7 @@ func (s *Shell) cmdWeb(c *call) error {
 
 // handOver has the helper do a command.
 func (s *Shell) handOver(ctx context.Context, args []string) error {
-	program, err := helper()
+	program, err := helper.Path()
 	if err != nil {
 		return err
 	}

@@ -11,9 +11,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/helper"
 	"github.com/quorate/quorate/crm/version"
 )
 
@@ -32,6 +34,8 @@ type Config struct {
 	Getenv func(string) string
 	// Terminal says that In and Out are a terminal: prompts, history and completion.
 	Terminal bool
+	// Client is the way to the daemon; nil = as switches and environment say.
+	Client *client.Client
 }
 
 // Shell is one run of the crm command.
@@ -93,6 +97,9 @@ func Run(ctx context.Context, cfg Config, args []string) int {
 	if stop {
 		return code
 	}
+	if s.opts.host == "" && s.opts.socket == "" {
+		s.opts.host = s.cfg.Getenv(helper.HostVariable)
+	}
 	if err := s.useAtStart(); err != nil {
 		s.fail(err)
 		return exitError
@@ -139,7 +146,7 @@ const usage = `usage: crm [-f FILE] [-F] [-w] [-n] [-y] [-m TEXT] [-c SHADOW] [-
   --output json     answer for a program, where the command can
   --socket PATH     API socket of the node (default: QUORATE_SOCKET, or run/api.sock below QUORATE_ROOT)
   --host HOST[:PORT]  a node of another cluster or machine, with the certificate that "crm access issue" made there
-                    (in QUORATE_ACCESS, or ~/.config/quorate/access.pem)
+                    (in QUORATE_ACCESS, or ~/.config/quorate/access.pem); default: QUORATE_HOST
   --version         print the version
 
 Without a command crm reads commands from the terminal or standard input. "crm help" lists levels and commands.
