@@ -20,38 +20,53 @@ import (
 	"github.com/quorate/quorate/crm/web"
 )
 
+// daemon is the one that the switches of a command without arguments name.
+func daemon(c *cli.Context) (web.Daemon, error) {
+	if c.Args().Present() {
+		return web.Daemon{}, fmt.Errorf("unexpected argument %q", c.Args().First())
+	}
+	if host := c.String("host"); host != "" && !c.IsSet("socket") {
+		cl, err := remote.New(host, remote.File(os.Getenv))
+		return web.Daemon{Client: cl, Remote: true}, err
+	}
+	return web.Daemon{Client: client.New(c.String("socket"))}, nil
+}
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	socket := &cli.StringFlag{Name: "socket", Usage: "API socket of the node", Value: client.Socket(os.Getenv), DefaultText: "QUORATE_SOCKET, or run/api.sock below QUORATE_ROOT"}
+	host := &cli.StringFlag{Name: "host", Usage: "a node on another machine, as for \"crm --host\""}
 	app := &cli.App{
 		Name: "crm", HelpName: "crm", Usage: "web page and metrics of a Quorate cluster", Version: version.Version, HideHelpCommand: true,
 		Commands: []*cli.Command{
 			{
 				Name: "web", Usage: "serve the page of the cluster, with your rights, until it is ended",
-				Flags: []cli.Flag{socket,
+				Flags: []cli.Flag{socket, host,
 					&cli.StringFlag{Name: "listen", Value: web.DefaultListen, Usage: "address and port; others than loopback need --cert and --key"},
 					&cli.StringFlag{Name: "cert", Usage: "certificate in PEM"}, &cli.StringFlag{Name: "key", Usage: "its key in PEM"},
 					&cli.BoolFlag{Name: "metrics", Usage: "serve /metrics, too, to whoever can connect"}},
 				Action: func(c *cli.Context) error {
-					if c.Args().Present() {
-						return fmt.Errorf("unexpected argument %q", c.Args().First())
+					d, err := daemon(c)
+					if err != nil {
+						return err
 					}
 					var in io.Reader
 					if term.IsTerminal(int(os.Stdin.Fd())) {
 						signal.Ignore(syscall.SIGTTIN) // to read is an error in the background, and does not stop the process
 						in = os.Stdin
 					}
-					return web.Run(ctx, web.Config{In: in, Socket: c.String("socket"), Listen: c.String("listen"), Cert: c.String("cert"), Key: c.String("key"), Metrics: c.Bool("metrics"), Out: os.Stdout})
+					return web.Run(ctx, web.Config{In: in, Daemon: d, Listen: c.String("listen"), Cert: c.String("cert"), Key: c.String("key"), Metrics: c.Bool("metrics"), Out: os.Stdout})
 				},
 			},
 			{
-				Name: "metrics", Usage: "print the metrics once, as text for Prometheus", Flags: []cli.Flag{socket},
+				Name: "metrics", Usage: "print the metrics once, as text for Prometheus", Flags: []cli.Flag{socket, host},
 				Action: func(c *cli.Context) error {
-					if c.Args().Present() {
-						return fmt.Errorf("unexpected argument %q", c.Args().First())
+					d, err := daemon(c)
+					if err != nil {
+						return err
 					}
-					return web.WriteMetrics(ctx, c.String("socket"), os.Stdout)
+					return web.WriteMetrics(ctx, d, os.Stdout)
 				},
 			},
 			{

@@ -24,13 +24,11 @@ import (
 // crm runs a crm command in this process and returns what it printed. What it says of an error becomes the error.
 func (s *Server) crm(ctx context.Context, env map[string]string, args ...string) (string, error) {
 	var out, errs bytes.Buffer
-	code := shell.Run(ctx, shell.Config{In: strings.NewReader(""), Out: &out, Err: &errs, Getenv: func(name string) string {
+	code := shell.Run(ctx, shell.Config{In: strings.NewReader(""), Out: &out, Err: &errs, Client: s.client, Getenv: func(name string) string {
 		if v, ok := env[name]; ok {
 			return v
 		}
 		switch name {
-		case "QUORATE_SOCKET":
-			return s.cfg.Socket
 		case "HOME", "USER", "PATH", "TZ":
 			return os.Getenv(name)
 		}
@@ -42,6 +40,20 @@ func (s *Server) crm(ctx context.Context, env map[string]string, args ...string)
 	return out.String(), nil
 }
 
+// scratch writes a file for a crm command.
+func scratch(name string, data []byte) (file string, remove func(), err error) {
+	dir, err := os.MkdirTemp("", "quorate-web-")
+	if err != nil {
+		return "", nil, err
+	}
+	file, remove = filepath.Join(dir, name), func() { os.RemoveAll(dir) }
+	if err := os.WriteFile(file, data, 0o600); err != nil {
+		remove()
+		return "", nil, err
+	}
+	return file, remove, nil
+}
+
 // action is something that the page offers to do.
 type action struct {
 	Do   string `json:"do"`
@@ -49,23 +61,27 @@ type action struct {
 	Node string `json:"node,omitempty"`
 }
 
-// actions has, for each, the change to foresee ("" = the plan is in words), the command, and the right that it needs. %s is On, %n Node.
+// actions has, for each, how to foresee it (a what-if, or words; with neither the command is tried on a copy), the command,
+// and the right that it needs. %s is On, %n Node.
 var actions = map[string]struct {
 	change, words string
 	command       []string
 	verb          acl.Verb
 	vouch         string // what the person has to have made sure of; "" = nothing
 }{
-	"start": {"resource %s started", "", []string{"resource", "start", "%s"}, acl.ResourceStart, ""},
-	"stop":  {"resource %s stopped", "", []string{"resource", "stop", "%s"}, acl.ResourceStop, ""},
-	"move":  {"resource %s move %n", "", []string{"resource", "move", "%s", "%n"}, acl.ResourceMove, ""},
-	"clear": {"resource %s clear", "", []string{"resource", "clear", "%s"}, acl.ResourceMove, ""},
+	"start":   {"", "", []string{"resource", "start", "%s"}, acl.ResourceStart, ""},
+	"stop":    {"", "", []string{"resource", "stop", "%s"}, acl.ResourceStop, ""},
+	"move":    {"", "", []string{"resource", "move", "%s", "%n"}, acl.ResourceMove, ""},
+	"clear":   {"", "", []string{"resource", "clear", "%s"}, acl.ResourceMove, ""},
+	"hold":    {"", "", []string{"resource", "maintenance", "%s", "on"}, acl.ResourceManage, ""},
+	"release": {"", "", []string{"resource", "maintenance", "%s", "off"}, acl.ResourceManage, ""},
+	"manage":  {"", "", []string{"resource", "manage", "%s"}, acl.ResourceManage, ""},
 	"cleanup": {"", "Forgets the failures of %s; the cluster then looks on each node whether it runs, and starts it where it should.",
 		[]string{"resource", "cleanup", "%s"}, acl.HistoryForget, ""},
-	"standby":     {"node %s standby", "", []string{"node", "standby", "%s"}, acl.NodeStandby, ""},
+	"standby":     {"", "", []string{"node", "standby", "%s"}, acl.NodeStandby, ""},
 	"online":      {"node %s online", "", []string{"node", "online", "%s"}, acl.NodeStandby, ""},
-	"maintenance": {"node %s maintenance", "", []string{"node", "maintenance", "%s"}, acl.NodeMaintenance, ""},
-	"ready":       {"", "The cluster manages the services on %s again.", []string{"node", "ready", "%s"}, acl.NodeMaintenance, ""},
+	"maintenance": {"", "", []string{"node", "maintenance", "%s"}, acl.NodeMaintenance, ""},
+	"ready":       {"", "", []string{"node", "ready", "%s"}, acl.NodeMaintenance, ""},
 	"fence":       {"node %s lost", "", []string{"node", "fence", "%s", "--nowait"}, acl.FenceRequest, ""},
 	"clearstate": {"node %s offline", "", []string{"node", "clearstate", "%s"}, acl.FenceConfirm,
 		"I have seen for myself that %s is off: at the machine, its console or its power switch. If it still runs, its services run twice, and their data may be destroyed."},
@@ -124,11 +140,18 @@ func (s *Server) plan(r *http.Request) (any, error) {
 		return nil, err
 	}
 	reply := planReply{Vouch: fill(known.vouch, a), Denied: s.denied(r.Context(), st.Document, known.verb, a.On)}
-	if known.change == "" {
+	if known.words != "" {
 		reply.Does = []string{fill(known.words, a)}
 		return reply, nil
 	}
-	in, err := explain.WhatIf(policy.Input{Document: command.PolicyDocument(st, l.Leader), Now: time.Now().UTC(), Quorate: l.Leader != ""}, fill(known.change, a))
+	if l.StatusOnly { // a decision without parameters and constraints would be a wrong one
+		reply.Does = []string{"Your role does not show the configuration, so what follows from this cannot be worked out."}
+		if a.Do == "fence" {
+			reply.Interrupts = []string{"everything that runs on " + a.On}
+		}
+		return reply, nil
+	}
+	in, err := s.after(r.Context(), a, policy.Input{Document: command.PolicyDocument(st, l.Leader), Now: time.Now().UTC(), Quorate: true})
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +162,7 @@ func (s *Server) plan(r *http.Request) (any, error) {
 	changes := d.Summary()
 	reply.Does = policy.SummaryText(changes)
 	for _, c := range changes {
-		if c.Resource != "" && slices.Contains([]string{"Stop", "Move", "Restart", "Recover"}, c.Verb) {
+		if c.Resource != "" && slices.Contains([]string{"Stop", "Move", "Restart", "Recover", "Demote", "Re-promote"}, c.Verb) {
 			reply.Interrupts = append(reply.Interrupts, c.Resource)
 		}
 	}
@@ -149,16 +172,41 @@ func (s *Server) plan(r *http.Request) (any, error) {
 	return reply, nil
 }
 
+// after returns what the cluster would decide on after an action.
+func (s *Server) after(ctx context.Context, a *action, in policy.Input) (policy.Input, error) {
+	if change := actions[a.Do].change; change != "" {
+		return explain.WhatIf(in, fill(change, a))
+	}
+	file, remove, err := scratch("cib.xml", cibxml.Write(in.Document, cibxml.Options{}))
+	if err != nil {
+		return in, err
+	}
+	defer remove()
+	if _, err := s.crm(ctx, map[string]string{"CIB_file": file}, a.command()...); err != nil {
+		return in, err
+	}
+	data, err := os.ReadFile(file)
+	if err == nil {
+		in.Document, _, err = cibxml.Read(data)
+	}
+	return in, err
+}
+
+// command is the action as arguments of crm.
+func (a *action) command() []string {
+	args := []string{"-y", "-m", "by the web page"}
+	for _, word := range actions[a.Do].command {
+		args = append(args, fill(word, a))
+	}
+	return args
+}
+
 func (s *Server) do(r *http.Request) (any, error) {
 	a, err := readAction(r)
 	if err != nil {
 		return nil, err
 	}
-	args := []string{"-y", "-m", "by the web page"}
-	for _, word := range actions[a.Do].command {
-		args = append(args, fill(word, a))
-	}
-	text, err := s.crm(r.Context(), nil, args...)
+	text, err := s.crm(r.Context(), nil, a.command()...)
 	return map[string]string{"text": text}, err
 }
 
@@ -186,15 +234,11 @@ func (s *Server) then(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "quorate-web-")
+	file, remove, err := scratch("cib.xml", in.Document)
 	if err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, "cib.xml")
-	if err := os.WriteFile(file, in.Document, 0o600); err != nil {
-		return nil, err
-	}
+	defer remove()
 	text, err := s.crm(r.Context(), map[string]string{"CIB_file": file}, "status", "--output", "json")
 	if err != nil {
 		return nil, err
@@ -209,45 +253,4 @@ func (s *Server) then(r *http.Request) (any, error) {
 	}
 	in.Decision.Time = in.Decision.Time.Local() // as all times on the page
 	return map[string]any{"status": json.RawMessage(text), "decision": in.Decision, "does": policy.SummaryText(d.Summary()), "steps": steps(d.Graph)}, nil
-}
-
-func (s *Server) definition(r *http.Request) (any, error) {
-	text, err := s.crm(r.Context(), nil, "export", "toml")
-	return map[string]string{"text": text}, err
-}
-
-// withDefinition writes the body to a file for a crm command, and returns what that says.
-func (s *Server) withDefinition(r *http.Request, args ...string) (any, error) {
-	var in struct {
-		Text string `json:"text"`
-		Plan string `json:"plan"`
-	}
-	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
-		return nil, err
-	}
-	dir, err := os.MkdirTemp("", "quorate-web-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	file := filepath.Join(dir, "definition.toml")
-	if err := os.WriteFile(file, []byte(in.Text), 0o600); err != nil {
-		return nil, err
-	}
-	if in.Plan != "" && !strings.HasPrefix(in.Plan, "-") {
-		args = append(args, "--plan", in.Plan)
-	}
-	text, err := s.crm(r.Context(), nil, append(args, file)...)
-	text = strings.ReplaceAll(text, file, "the definition")
-	var f *failure
-	if errors.As(err, &f) {
-		err = &failure{strings.ReplaceAll(f.Text, file, "the definition")}
-	}
-	return map[string]string{"text": text}, err
-}
-
-func (s *Server) planDefinition(r *http.Request) (any, error) { return s.withDefinition(r, "plan") }
-
-func (s *Server) applyDefinition(r *http.Request) (any, error) {
-	return s.withDefinition(r, "-m", "by the web page", "apply", "--yes")
 }

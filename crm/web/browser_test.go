@@ -18,6 +18,8 @@ import (
 	front "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"github.com/quorate/quorate/crm/api/client"
 )
 
 // The browser tests look at the page with a real Chromium and three real daemons. ".ci/web" starts these and says where they are in
@@ -42,7 +44,7 @@ func serve(t *testing.T, socket string) string {
 	r, w := io.Pipe()
 	served := make(chan error, 1)
 	go func() {
-		served <- Run(ctx, Config{Socket: socket, Listen: "127.0.0.1:0", Metrics: true, Out: w})
+		served <- Run(ctx, Config{Daemon: Daemon{Client: client.New(socket)}, Listen: "127.0.0.1:0", Metrics: true, Out: w})
 		w.Close()
 	}()
 	t.Cleanup(func() { cancel(); <-served })

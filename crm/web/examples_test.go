@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/policy/generate"
 )
 
@@ -63,7 +64,7 @@ func TestExamples_MetricsExist(t *testing.T) {
 	backedUp(t)
 	_, socket := newStage(t, generate.Size{Nodes: 3, Resources: 3, Mix: "primitives", State: "steady"})
 	var text bytes.Buffer
-	if err := WriteMetrics(t.Context(), socket, &text); err != nil {
+	if err := WriteMetrics(t.Context(), Daemon{Client: client.New(socket)}, &text); err != nil {
 		t.Fatal(err)
 	}
 	checkExamples(t, text.Bytes())

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -33,9 +34,15 @@ func (s *Server) history(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	decisions, err := s.client.AllDecisions(r.Context(), maxMoments)
+	l, err := s.client.Local(r.Context())
 	if err != nil {
 		return nil, err
+	}
+	var decisions []api.Decision
+	if !l.StatusOnly { // who may not see them still sees failures and fencings
+		if decisions, err = s.client.AllDecisions(r.Context(), maxMoments); err != nil {
+			return nil, err
+		}
 	}
 	return moments(st, decisions, r.URL.Query().Get("of"))
 }
@@ -52,8 +59,11 @@ func moments(st *command.State, decisions []api.Decision, of string) ([]moment, 
 	}
 	for _, f := range st.Fencing {
 		text := fmt.Sprintf("%s of %s by %s", f.Op, f.Target, f.By)
+		if f.By == "" && f.OK {
+			text = fmt.Sprintf("%s confirmed that %s is off", cmp.Or(f.Actor, "an administrator"), f.Target)
+		}
 		if !f.OK {
-			text += " failed: " + f.Detail
+			text += strings.TrimSuffix(" failed: "+f.Detail, ": ")
 		}
 		out = append(out, moment{Time: time.UnixMilli(f.Ended), Kind: "fencing", Text: text, Bad: !f.OK, place: place{index: f.Index}})
 	}

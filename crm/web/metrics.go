@@ -2,10 +2,13 @@ package web
 
 import (
 	"context"
+	"errors"
 	"io"
+	"math"
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -28,8 +31,9 @@ const scrapeTime = 8 * time.Second
 // collector asks the daemon at each scrape. It gives the names and labels of ha_cluster_exporter, so that boards and rules for
 // Pacemaker go on to work, and quorate_ ones for what Pacemaker has not.
 type collector struct {
-	client *client.Client
+	Daemon
 	ctx    context.Context
+	denied error // why the daemon refused to tell anything
 }
 
 func (c *collector) Describe(chan<- *prometheus.Desc) {} // unchecked: what there is depends on the cluster
@@ -59,6 +63,14 @@ func number(b bool) float64 {
 	return 0
 }
 
+// score is infinite where the cluster takes it so: rules for the exporter compare with +Inf.
+func score(s cib.Score) float64 {
+	if s >= cib.Infinity || s <= -cib.Infinity {
+		return math.Inf(int(s))
+	}
+	return float64(s)
+}
+
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	out := samples{ch}
 	ctx, cancel := context.WithTimeout(c.ctx, scrapeTime)
@@ -70,15 +82,18 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			out.add("ha_cluster_scrape_duration_seconds", "Duration of a collector scrape.", time.Since(began).Seconds(), "collector", part)
 		}
 	}()
-	l, err := c.client.Local(ctx)
-	out.add("quorate_up", "Whether the daemon of this node answers.", number(err == nil))
+	l, err := c.Client.Local(ctx)
+	if e := (*client.Error)(nil); errors.As(err, &e) && e.Reply.Code == api.CodeDenied {
+		c.denied = err
+	}
+	out.add("quorate_up", "Whether the daemon of this node answers.", number(err == nil || c.denied != nil))
 	if err != nil {
 		return
 	}
 	// Without quorum the state of this node is the best there is.
-	st, err := c.client.State(ctx, !l.Quorate)
+	st, err := c.Client.State(ctx, !l.Quorate)
 	if err != nil {
-		if st, err = c.client.State(ctx, true); err != nil {
+		if st, err = c.Client.State(ctx, true); err != nil {
 			return
 		}
 	}
@@ -100,8 +115,10 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	configuration(out, st)
 	votes(out, l, st)
 	own(out, l, st)
-	backup(out)
-	if f, err := c.client.Figures(ctx); err == nil { // a daemon of the first release has none
+	if !c.Remote {
+		backup(out)
+	}
+	if f, err := c.Client.Figures(ctx); err == nil { // a daemon of the first release has none
 		figures(out, f)
 	}
 }
@@ -145,7 +162,7 @@ func resources(out samples, c *model.Cluster) {
 		if r.Provider != "" {
 			agent = r.Class + ":" + r.Provider + ":" + r.Type
 		}
-		role := map[model.Role]string{model.RoleStarted: "started", model.RoleStopped: "stopped", model.RolePromoted: "master", model.RoleUnpromoted: "slave"}[r.Role]
+		role := map[model.Role]string{model.RoleStarted: "started", model.RoleStopped: "stopped", model.RolePromoted: "promoted", model.RoleUnpromoted: "unpromoted"}[status.Role(r)]
 		if role == "" {
 			role = "unknown"
 		}
@@ -176,7 +193,7 @@ func resources(out samples, c *model.Cluster) {
 	}
 	status.FailCounts(c, func(node, resource string, threshold, failures int32) {
 		out.add("ha_cluster_pacemaker_migration_threshold", "The migration_threshold number per node and resource id", float64(threshold), "node", node, "resource", resource)
-		out.add("ha_cluster_pacemaker_fail_count", "The Fail count number per node and resource id", float64(failures), "node", node, "resource", resource)
+		out.add("ha_cluster_pacemaker_fail_count", "The Fail count number per node and resource id", score(cib.Score(failures)), "node", node, "resource", resource)
 	})
 }
 
@@ -187,15 +204,12 @@ func configuration(out samples, st *command.State) {
 	}
 	for i := range st.Document.Config.Constraints {
 		l := &st.Document.Config.Constraints[i]
-		if l.Kind != cib.Location || l.Node == "" {
+		if l.Kind != cib.Location {
 			continue
 		}
-		score, err := cib.ParseScore(l.Score)
-		if err != nil {
-			continue
-		}
-		out.add("ha_cluster_pacemaker_location_constraints", "Resource location constraints. The value indicates the score.", float64(score),
-			"constraint", l.ID, "node", l.Node, "resource", l.Resource, "role", l.Role)
+		value, _ := cib.ParseScore(l.Score) // 0 where rules have the scores
+		out.add("ha_cluster_pacemaker_location_constraints", "Resource location constraints. The value indicates the score.", score(value),
+			"constraint", l.ID, "node", l.Node, "resource", l.Resource, "role", strings.ToLower(l.Role))
 	}
 }
 
@@ -204,9 +218,10 @@ func votes(out samples, l *api.Local, st *command.State) {
 	total := 0
 	for _, v := range l.Voters {
 		heard := v == l.Node || slices.ContainsFunc(l.Peers, func(p api.Peer) bool { return p.Node == v && p.State == "reachable" })
-		if m := st.Member(v); m != nil && m.Online && (l.Quorate || heard) {
-			total++
+		if m := st.Member(v); m == nil || !m.Online || !l.Quorate && !heard {
+			continue
 		}
+		total++
 		out.add("ha_cluster_corosync_member_votes", "How many votes each member node has contributed with to the current quorum", 1, "node_id", nodeID(st, v), "node", v, "local", strconv.FormatBool(v == l.Node))
 	}
 	for kind, n := range map[string]int{"expected_votes": len(l.Voters), "highest_expected": len(l.Voters), "total_votes": total, "quorum": quorum.Needed(len(l.Voters))} {
@@ -311,14 +326,15 @@ func figures(out samples, f *api.Figures) {
 
 func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(&collector{s.client, r.Context()})
+	reg.MustRegister(&collector{Daemon: s.cfg.Daemon, ctx: r.Context()})
 	promhttp.HandlerFor(reg, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}).ServeHTTP(w, r)
 }
 
 // WriteMetrics writes the metrics once, as text for the textfile collector of a node exporter.
-func WriteMetrics(ctx context.Context, socket string, w io.Writer) error {
+func WriteMetrics(ctx context.Context, d Daemon, w io.Writer) error {
 	reg := prometheus.NewRegistry()
-	reg.MustRegister(&collector{client.New(socket), ctx})
+	c := &collector{Daemon: d, ctx: ctx}
+	reg.MustRegister(c)
 	list, err := reg.Gather()
 	if err != nil {
 		return err
@@ -328,5 +344,5 @@ func WriteMetrics(ctx context.Context, socket string, w io.Writer) error {
 			return err
 		}
 	}
-	return nil
+	return c.denied
 }

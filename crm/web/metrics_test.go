@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/policy/generate"
 )
 
@@ -31,7 +32,7 @@ func TestMetrics_Exporter(t *testing.T) {
 		}
 	}
 	var text bytes.Buffer
-	if err := WriteMetrics(t.Context(), socket, &text); err != nil {
+	if err := WriteMetrics(t.Context(), Daemon{Client: client.New(socket)}, &text); err != nil {
 		t.Fatal(err)
 	}
 	var got []string

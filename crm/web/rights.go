@@ -48,5 +48,5 @@ func looks(ctx context.Context, c *client.Client) string {
 	if err != nil || a.All || a.Elements || slices.ContainsFunc(a.Rights, func(r api.AccessRight) bool { return !strings.HasSuffix(r.Verb, ":read") }) {
 		return ""
 	}
-	return "You may look at everything here and change nothing: " + standing(a) + "."
+	return "You may look, and change nothing: " + standing(a) + "."
 }

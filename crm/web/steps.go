@@ -33,6 +33,9 @@ func steps(g *transition.Graph) []step {
 		if a.Node != "" {
 			text += " on " + a.Node
 		}
+		if a.Task == "stonith" {
+			text = "fence " + a.Node
+		}
 		out = append(out, step{Text: text})
 	}
 	if len(out) > maxSteps {

@@ -32,6 +32,8 @@ type view struct {
 	Voters  []string        `json:"voters,omitempty"` // all others need to hear only these
 	Zone    int             `json:"zone,omitempty"`   // of this node's clock, in seconds east of UTC
 	Looks   string          `json:"looks,omitempty"`  // why the caller may change nothing, and who may; "" = he may
+	// StatusOnly says that the caller may not see the configuration, nor the reasons that follow from it.
+	StatusOnly bool `json:"statusOnly,omitempty"`
 
 	made  time.Time // of Status
 	cause string    // what Status was made from: the same cause gives the same one
@@ -60,7 +62,7 @@ func (v *views) build(ctx context.Context, before *view) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &view{Node: l.Node, Version: l.Version, Matrix: l.Matrix, Voters: l.Voters, made: time.Now(), cause: cause(l)}
+	out := &view{Node: l.Node, Version: l.Version, Matrix: l.Matrix, Voters: l.Voters, StatusOnly: l.StatusOnly, made: time.Now(), cause: cause(l)}
 	_, out.Zone = out.made.Zone()
 	if before != nil && before.cause == out.cause && time.Since(before.made) < statusEvery {
 		out.Status, out.made, out.Looks = before.Status, before.made, before.Looks

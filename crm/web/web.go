@@ -47,9 +47,15 @@ const (
 	linkTime    = 10 * time.Minute
 )
 
+// Daemon is the one that is asked.
+type Daemon struct {
+	Client *client.Client
+	Remote bool // on another machine, of which the files here say nothing
+}
+
 // Config says how to serve.
 type Config struct {
-	Socket  string // of the daemon
+	Daemon  Daemon
 	Listen  string // "" = DefaultListen
 	Cert    string // certificate and key in PEM; needed for addresses that are not loopback
 	Key     string
@@ -83,7 +89,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if a, err := netip.ParseAddr(host); err == nil {
 		loopback = a.IsLoopback()
 	}
-	s := &Server{cfg: cfg, client: client.New(cfg.Socket), secure: cfg.Cert != "", links: map[string]time.Time{}, sessions: map[string]time.Time{}}
+	s := &Server{cfg: cfg, client: cfg.Daemon.Client, secure: cfg.Cert != "", links: map[string]time.Time{}, sessions: map[string]time.Time{}}
 	if !loopback && !s.secure {
 		return fmt.Errorf("%s can be reached from other machines: give a certificate (--cert FILE --key FILE), or listen on %s and come by an ssh tunnel", cfg.Listen, DefaultListen)
 	}
@@ -230,13 +236,13 @@ func (s *Server) Handler() http.Handler {
 		case r.URL.Path == "/login":
 			id := s.take(r.URL.Query().Get("link"))
 			if id == "" {
-				http.Error(w, "This link was used already, or is older than ten minutes. Start \"crm web\" again for a new one.", http.StatusForbidden)
+				http.Error(w, "This link was used already, or is older than ten minutes. Press Enter where \"crm web\" runs, or start it again, for a new one.", http.StatusForbidden)
 				return
 			}
 			http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: id, Path: "/", HttpOnly: true, Secure: s.secure, SameSite: http.SameSiteStrictMode, MaxAge: int(sessionTime.Seconds())})
 			// Not a redirect: a browser that came from elsewhere would not send a strict cookie along.
 			h.Set("Content-Type", "text/html; charset=utf-8")
-			io.WriteString(w, "<!doctype html><meta http-equiv=refresh content=\"0;url=/\"><title>Quorate</title><a href=\"/\">Go on</a>")
+			io.WriteString(w, "<!doctype html><meta http-equiv=refresh content=\"0;url=/\"><link rel=icon href=data:,><title>Quorate</title><a href=\"/\">Go on</a>")
 		case !s.known(r):
 			http.Error(w, "Open the link that \"crm web\" printed.", http.StatusUnauthorized)
 		case r.Method != http.MethodGet && (r.Header.Get("X-Quorate") != "1" || !sameOrigin(r)):

@@ -1,21 +1,30 @@
 # Alert rules for Prometheus. The ha_cluster_ names are those of the exporter that people have for Pacemaker, so its rules work as well.
+# Give each cluster a job of its own: names of nodes and resources count within one.
 groups:
   - name: quorate
     rules:
+      - alert: ClusterNotSeen # without data none of the other rules fires
+        expr: ha_cluster_scrape_success{collector="pacemaker"} == 0 or (up == 0 and on (job, instance) last_over_time(quorate_up[7d]))
+        for: 1m
+        annotations: {summary: "{{ $labels.instance }} gives no data: its daemon or crm web is down, or may not read"}
+      - alert: ClusterNodeNotFenced
+        expr: max by (job, node) (ha_cluster_pacemaker_nodes{status="unclean"}) == 1
+        for: 1m
+        annotations: {summary: "node {{ $labels.node }} is lost and not fenced: its services start nowhere else"}
       - alert: ClusterWithoutQuorum
         expr: ha_cluster_corosync_quorate == 0
         for: 10s
         annotations: {summary: "{{ $labels.instance }} has no quorum: nothing new is started there"}
       - alert: ClusterNodeDown
-        expr: min by (node) (quorate_node_online) == 0
+        expr: min by (job, node) (quorate_node_online) == 0
         for: 1m
         annotations: {summary: "node {{ $labels.node }} is down"}
       - alert: ClusterResourceFailed
-        expr: max by (resource, node, status) (ha_cluster_pacemaker_resources{status=~"failed|blocked"}) == 1
+        expr: max by (job, resource, node, status) (ha_cluster_pacemaker_resources{status=~"failed|blocked"}) == 1
         for: 1m
         annotations: {summary: "{{ $labels.resource }} is {{ $labels.status }}: crm explain {{ $labels.resource }}"}
       - alert: ClusterResourceNowhere
-        expr: max by (resource) (ha_cluster_pacemaker_resources{status="active"}) == 0 and max by (resource) (ha_cluster_pacemaker_fail_count) > 0
+        expr: max by (job, resource) (ha_cluster_pacemaker_resources{status="active"}) == 0 and max by (job, resource) (ha_cluster_pacemaker_fail_count) > 0
         for: 1m
         annotations: {summary: "{{ $labels.resource }} failed and runs nowhere: crm explain {{ $labels.resource }}"}
       - alert: ClusterFencingOff
@@ -34,5 +43,5 @@ groups:
         for: 5m
         annotations: {summary: "alert agents of {{ $labels.instance }} hang: crm cluster health there says which"}
       - alert: ClusterBackupOld
-        expr: time() - max(quorate_backup_verified_timestamp_seconds) > 2 * 86400
+        expr: time() - max by (job) (quorate_backup_verified_timestamp_seconds) > 2 * 86400
         annotations: {summary: "no backup of the cluster that could be restored for two days"}

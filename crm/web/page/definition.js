@@ -1,0 +1,33 @@
+// The editor of the definition.
+'use strict';
+
+let loaded = { text: '' }, planned = null;
+
+async function load() {
+  $('applyedit').disabled = true;
+  const shown = $('definition').value;
+  try {
+    const fresh = await ask('/api/definition');
+    if ($('definition').value === shown) $('definition').value = (loaded = fresh).text; // unless somebody has typed meanwhile
+  } catch (e) { $('editplan').textContent = e.message; }
+}
+
+$('reload').onclick = () => { $('editplan').textContent = ''; load(); };
+$('definition').oninput = () => { $('applyedit').disabled = true; };
+$('planedit').onclick = async () => {
+  $('editplan').textContent = '…';
+  $('applyedit').disabled = true;
+  try {
+    const edit = { text: $('definition').value, base: loaded.base }, text = (await ask('/api/definition/plan', edit)).text;
+    $('editplan').textContent = text.trim();
+    planned = { ...edit, plan: (text.match(/^Plan (\S+)/m) || [])[1] || '' };
+    $('applyedit').disabled = !!view.looks || edit.text !== $('definition').value;
+  } catch (e) { $('editplan').textContent = e.message; }
+};
+$('applyedit').onclick = async () => {
+  $('applyedit').disabled = true;
+  try {
+    $('editplan').textContent = (await ask('/api/definition/apply', planned)).text.trim();
+    load();
+  } catch (e) { $('editplan').textContent = e.message; }
+};
