@@ -214,7 +214,9 @@ func ignored(doc *cib.Document) []cib.Problem {
 				out = append(out, problem(cib.Error, k.Pos, where, "name "+clone+" instead", "%s is inside of clone %s and has many instances", id, clone))
 			}
 		}
-		inside(k.Resource)
+		if !k.IsMove() { // the tools make these for any resource, and they count for each instance
+			inside(k.Resource)
+		}
 		inside(k.With)
 		inside(k.First)
 		inside(k.Then)

@@ -85,6 +85,7 @@ func TestProblems(t *testing.T) {
 		{"private by name", off + "primitive a lsb:x params password=x", []string{"warning: primitive a: the value of password is a password or key and stands in the open; \"crm secret adopt\" seals it; or put it into a file that only root may read, and write password=ref:file:/etc/quorate/secrets/NAME"}},
 		{"private and kept elsewhere", off + "primitive a ocf:test:Known params ip=1 pin=ref:file:/x", nil},
 		{"inside of a clone", off + "primitive a lsb:x\nprimitive b lsb:x\nclone c a\norder o b a", []string{"error: order o: a is inside of clone c and has many instances; name c instead"}},
+		{"moved inside of a clone", off + "node n\nprimitive a lsb:x\nclone c a\nlocation cli-prefer-a a inf: n", nil},
 		{"place inside of a clone", off + "node n\nprimitive a lsb:x\nclone c a\nlocation l a 1: n", []string{"error: location l: a is inside of clone c and has many instances; name c instead"}},
 		{"a role that gives nothing", off + "role looker read xpath:/cib\nacl_target joe looker\nacl_target anna looker operator\nacl_target nobody operator", []string{
 			"warning: role looker: its permissions to read and write are not applied: they allow nobody anything; set enable-acl=true, or allow what the role is for: \"crm acl show\"",
