@@ -49,6 +49,9 @@ func TestInstall_BesideCrmsh(t *testing.T) {
 		if text, err := os.ReadFile(theirs); err != nil || string(text) != "of crmsh" {
 			t.Errorf("after %s the file of crmsh is %q, %v", step.verb, text, err)
 		}
+		if out, err := exec.Command("find", dest, "-type", "f", "-perm", "/6002").CombinedOutput(); err != nil || len(out) > 0 {
+			t.Errorf("after %s these are setuid, setgid or open to all: %s %v", step.verb, out, err)
+		}
 		if there(own) != step.installed || there(zsh) != step.installed || there(unit) != step.installed {
 			t.Errorf("after %s: own completion for bash %v, for zsh %v, examples %v", step.verb, there(own), there(zsh), there(unit))
 		}
