@@ -89,3 +89,24 @@ func TestWatchdog_TwoWithDevice(t *testing.T) {
 		fail(t, simulate(t, cfg), cfg)
 	}
 }
+
+// A node that is lost in the very moment in which it has joined is recovered from like any other: it reports its watchdog first. That holds
+// also where an answer takes longer than the pause between two questions for a lease.
+func TestWatchdog_LostAsItJoins(t *testing.T) {
+	for _, delay := range []time.Duration{usualDelay, 70 * time.Millisecond} {
+		watched(t, func(w *world, m *machine) {
+			online := func() bool { l := w.leader(); return l != nil && l.proc.n.State().Member(m.name).Online }
+			w.dark(m)
+			w.run(w.now + 20*time.Second)
+			w.net.delay = delay
+			w.lit(m)
+			for end := w.now + 20*time.Second; !online() && w.now < end && w.run(w.now+100*time.Microsecond); {
+			}
+			w.want(online(), "%s has not joined", m.name)
+			w.dark(m)
+			w.run(w.now + 20*time.Second)
+			w.want(w.leader().proc.n.State().Member(m.name).Incarnation == 0, "%s does not count as off", m.name)
+			w.lit(m)
+		})
+	}
+}

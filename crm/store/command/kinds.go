@@ -70,7 +70,13 @@ var Kinds = []KindInfo{
 		audit: auditConfig},
 	{Kind: KindNodes, Level: Level1, Name: "nodes", Overtakes: true,
 		body:  func(e *Entry) bool { return e.Nodes != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.nodes(e.Nodes.Facts, e.Time, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error {
+			reports := n.firstReports(e.Nodes.Facts)
+			if err := n.nodes(e.Nodes.Facts, e.Time, out); err != nil || len(reports) == 0 {
+				return err
+			}
+			return n.attributes(reports, out)
+		},
 		audit: func(e *Entry, data map[string]any) {
 			var names []string
 			for _, f := range e.Nodes.Facts {

@@ -59,6 +59,16 @@ func GuardOf(s *State, node string) Guard {
 	return Guard{}
 }
 
+// firstReports are those of the processes that join by these facts. They stay, while all other attributes of an earlier boot are forgotten.
+func (s *State) firstReports(facts []NodeFact) (list []Attribute) {
+	for _, f := range facts {
+		if g := GuardOf(s, f.Name); s.Feature >= Level2 && f.Change == NodeJoined && g.Within > 0 && g.Process == f.Incarnation {
+			list = append(list, Attribute{Node: f.Name, Name: WatchdogAttribute, Value: g.String()})
+		}
+	}
+	return list
+}
+
 // Watchdog is after what time the watchdog of a node resets it when the cluster counts on it no more; false = time alone proves nothing.
 func Watchdog(s *State, node string) (time.Duration, bool) {
 	m := s.Member(node)
