@@ -53,6 +53,7 @@ test-web: build ## the page of "crm web" in a real Chromium, with three daemons 
 
 test-upgrade: build ## three nodes of each release, exchanged node by node to this version, back and again, under load (no root)
 	@GO="$(GO)" sh .ci/releases $(RELEASES)
+	@GO="$(GO)" sh .ci/promise $(RELEASES)
 	bin/quorate-lab upgrade bin/releases
 
 check: vet lint test race ## what must pass before a commit
