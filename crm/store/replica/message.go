@@ -38,7 +38,13 @@ func (r *Replica) Step(now membership.Instant, m *raftpb.Message) error {
 		}
 		if m.GetType() == MsgStanding {
 			r.stepStanding(m)
-			return nil
+			word := r.trust.heard[from]
+			if r.trust.standing != asking || !word.leads() || r.refused[from] != nil {
+				return nil
+			}
+			// The good word of an acting leader counts as a heartbeat that commits nothing: its next one may be half a second away.
+			r.prefer()
+			m = &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: m.From, To: m.To, Term: &word.term}
 		}
 		if isLent(m) {
 			return r.takeLent(m)

@@ -597,6 +597,20 @@ func TestSnapshot_ByCost(t *testing.T) {
 	}
 }
 
+// A process that starts knows its leader by the first answer, wherever between two of raft's heartbeats that is.
+func TestStart_KnowsTheLeaderAtOnce(t *testing.T) {
+	cryptotest.SetGlobalRandom(t, 4)
+	c := newCluster(t, 4, nil)
+	c.grow(3)
+	for range 3 {
+		c.wait("settled", time.Second, c.settled)
+		n := c.node(2)
+		c.crash(n)
+		c.start(n)
+		c.wait("it knows the leader", 50*time.Millisecond, func() bool { return n.rep.Role().Leader == 1 })
+	}
+}
+
 // TestRead_OtherRun: an answer to a read of an earlier run of the process is not taken for one of this run.
 func TestRead_OtherRun(t *testing.T) {
 	cryptotest.SetGlobalRandom(t, 4)
@@ -611,8 +625,9 @@ func TestRead_OtherRun(t *testing.T) {
 	c.crash(n)
 	c.start(n)
 	c.wait("it knows the leader", 2*time.Second, func() bool { return n.rep.Role().Leader == 1 })
-	c.cut[[2]id{2, 1}] = true // the new read does not reach the leader
-	r, err := c.read(n)       // batch 1 of run 2
+	c.wait("it has caught up", 2*time.Second, c.settled) // the answers below are made up, and name no real index
+	c.cut[[2]id{2, 1}] = true                            // the new read does not reach the leader
+	r, err := c.read(n)                                  // batch 1 of run 2
 	if err != nil {
 		t.Fatal(err)
 	}
