@@ -17,6 +17,7 @@ import (
 type MemberConfig struct {
 	Node        string
 	Incarnation uint64
+	Boot        string // of its machine; "" = not known
 	// QuorumTimeout is how long the node goes on without having heard a leader before it looks after itself.
 	QuorumTimeout time.Duration
 }
@@ -587,12 +588,14 @@ func withoutFencing(sets []cib.AttributeSet) []cib.AttributeSet {
 // alone, and as one under way it would make a resource look active however often it is stopped.
 func (m *Member) withOutbox() *command.State {
 	state := m.state
+	known := state.Member(m.cfg.Node)
+	booted := known != nil && known.Boot != "" && m.cfg.Boot != "" && known.Boot != m.cfg.Boot
 	idle := func(p command.Pending) bool {
 		if p.Node != m.cfg.Node || m.taken[p.ID] {
 			return false
 		}
-		// What an earlier process was handed may have begun: it counts until it was stopped here.
-		return p.Incarnation == m.cfg.Incarnation || slices.ContainsFunc(m.outbox, func(r command.Result) bool {
+		// What an earlier process was handed may have begun: it counts until it was stopped here, or the machine has booted.
+		return booted || p.Incarnation == m.cfg.Incarnation || slices.ContainsFunc(m.outbox, func(r command.Result) bool {
 			return r.Local != nil && r.Local.Resource == p.Resource && r.Status == command.StatusDone && r.RC == r.Local.ExpectedRC
 		})
 	}

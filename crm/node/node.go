@@ -221,7 +221,7 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 	n := &Node{
 		cfg: cfg, now: now, wall: wall, exec: exec,
 		con: consensus{name: cfg.Name, incarnation: cfg.Incarnation, rep: rep, state: cfg.State, own: map[replica.RequestID]ownRequest{}},
-		member: controller.NewMember(controller.MemberConfig{Node: cfg.Name, Incarnation: uint64(cfg.Incarnation),
+		member: controller.NewMember(controller.MemberConfig{Node: cfg.Name, Boot: cfg.Boot, Incarnation: uint64(cfg.Incarnation),
 			QuorumTimeout: cfg.Timing.QuorumTimeout}, time.Duration(now)),
 		runs: map[executor.Key]command.ActionID{}, devices: map[string]bool{}, unacked: map[string]command.ActionID{},
 	}
