@@ -98,6 +98,10 @@ func TestErrorCodes(t *testing.T) {
 	if o.must("help", "CRM_EX_NOSUCH") != o.must("help", "105") {
 		t.Error("the name of an exit code is explained otherwise than its number")
 	}
+	var said strings.Builder
+	if (&Shell{err: &said}).fail(&errorList{}); said.Len() > 0 {
+		t.Errorf("a bare exit code says %q", said.String())
+	}
 	for code, line := range map[string]string{"not-found": "resource stop nothing", "bad-usage": "resource stop", "bad-text": "configure order x", "bad-file": "lint /nowhere.toml"} {
 		o.refusedOffline("crm help "+code, strings.Fields(line)...)
 		o.must("help", code)

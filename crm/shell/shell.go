@@ -239,7 +239,7 @@ func (s *Shell) printError(err error) (named bool) {
 			fmt.Fprint(s.err, h.line())
 			return true
 		}
-		return named
+		return named || len(many.errs) == 0 // an empty list is an exit code, with nothing to explain
 	}
 	where := ""
 	if s.line > 0 && s.file != "" {

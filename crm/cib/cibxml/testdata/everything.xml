@@ -1,7 +1,7 @@
 <?xml version="1.0"?>
 <cib crm_feature_set="3.19.0" validate-with="pacemaker-3.9" epoch="12" num_updates="3" admin_epoch="1" cib-last-written="Thu Jan  1 00:00:00 2026" update-origin="alpha" update-client="crm" update-user="root" have-quorum="1" dc-uuid="1" execution-date="1767225600" no-quorum-panic="1" remote-tls-port="3121">
   <configuration>
-    <!--quorate-link name="backup"-->
+    <!--quorate-link name="backup" purpose="heartbeat"-->
     <!--quorate-link name="lan" priority="10" disabled="true"-->
     <!--quorate-timing profile="fast" heartbeat="100ms" dead-after="1500ms" quorum-timeout="3s"-->
     <!--quorate-ports stream="5404" datagram="5405"-->
