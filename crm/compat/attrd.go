@@ -74,12 +74,12 @@ func attrdUpdater(io IO, args []string) int {
 	case (o.what == "delay" || o.what == "both") && !o.delay:
 		return f.fail(exitUsage, "a new dampening needs --delay TIME")
 	}
-	c, end, err := openAttribute(o.name, o.what != "query")
-	if err != nil {
-		return f.failed(err)
-	}
-	defer end()
 	if o.what == "query" {
+		c, end, err := openAttribute(o.name, false)
+		if err != nil {
+			return f.failed(err)
+		}
+		defer end()
 		return o.query(f, c)
 	}
 	o.change.Name = o.name
@@ -93,12 +93,7 @@ func attrdUpdater(io IO, args []string) int {
 	case "delete":
 		o.change.Delete = true
 	}
-	if o.what != "refresh" && o.what != "delay" {
-		if o.change.Node, err = c.node(o.node); err != nil {
-			return f.failed(err)
-		}
-	}
-	if err := c.setTransient(o.change); err != nil {
+	if err := changeTransient(o.change, o.node); err != nil {
 		return f.failed(err)
 	}
 	return exitOK

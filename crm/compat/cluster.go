@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -116,6 +115,33 @@ func openAttribute(name string, stale bool) (*cluster, func(), error) {
 	return c, cancel, nil
 }
 
+// changeTransient sets a transient attribute of the node that is named as for cluster.node, with as few requests as there can be.
+func changeTransient(a command.Attribute, node string) (err error) {
+	ctx, end := context.WithTimeout(context.Background(), askTimeout)
+	defer end()
+	c := &cluster{ctx: ctx}
+	if file, err := workFile(); file == "" && err == nil {
+		c.client = connect()
+	} else if c, end, err = open(); err != nil {
+		return err
+	} else {
+		defer end()
+	}
+	if !a.Write && !a.KeepValue {
+		a.Node, err = c.node(node)
+	}
+	if err == nil {
+		err = c.setTransient(a)
+	}
+	if err != nil && c.client != nil && ctx.Err() == nil {
+		if why := c.reload(a.Name, true); errors.Is(why, editor.ErrNoCluster) {
+			err = why
+		}
+		return unopened(err, true)
+	}
+	return err
+}
+
 func (c *cluster) reload(attribute string, stale bool) error {
 	s, err := c.client.Attribute(c.ctx, attribute, stale)
 	if err == nil && s.ClusterID == "" {
@@ -162,21 +188,11 @@ func (c *cluster) attributeValues(name string) (values []command.AttributeValue,
 // setTransient changes a transient attribute, in a file at once and without a dampening. What is so already is not
 // written again: agents set the same value with each monitor, and an idle cluster writes nothing.
 func (c *cluster) setTransient(a command.Attribute) error {
-	same := func() bool {
-		values, _ := c.attributeValues(a.Name)
-		i := slices.IndexFunc(values, func(v command.AttributeValue) bool { return v.Node == a.Node })
-		return !a.SetDelay && !a.Write && (a.Delete && i < 0 || !a.Delete && i >= 0 && values[i].Value == a.Value)
-	}
-	if c.old && same() {
-		if err := c.reload(a.Name, false); err != nil {
-			return err
-		}
-	}
 	switch {
-	case same():
-		return nil
 	case c.client != nil:
-		return c.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{a}})
+		return c.client.SetAttribute(c.ctx, a)
+	case (&command.State{Document: c.doc}).HasAttribute(&a):
+		return nil
 	case a.Private:
 		return errors.New("private attributes need a running cluster, and CIB_file is set")
 	case a.Write || a.KeepValue:

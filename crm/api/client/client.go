@@ -241,6 +241,11 @@ func (c *Client) Local(ctx context.Context) (*api.Local, error) {
 	return l, c.ask(ctx, api.PathLocal, 0, l)
 }
 
+// SetAttribute changes a transient attribute of a node. Nothing is written to the log where it has that value already.
+func (c *Client) SetAttribute(ctx context.Context, a command.Attribute) error {
+	return c.do(ctx, "POST", api.PathPropose+"?unless=same", &command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{a}}, nil)
+}
+
 // Propose has an entry applied and returns its index.
 func (c *Client) Propose(ctx context.Context, e *command.Entry) (uint64, error) {
 	var r api.ProposeReply

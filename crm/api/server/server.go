@@ -595,6 +595,9 @@ func (s *Server) propose(w http.ResponseWriter, r *http.Request, id acl.Identity
 	if err != nil {
 		return err
 	}
+	if index, same := s.needless(r, id, e); same {
+		return write(w, r, api.ProposeReply{Index: index})
+	}
 	if err := s.unhide(r.Context(), id, e.Config); err != nil {
 		return err
 	}

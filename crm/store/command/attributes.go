@@ -31,6 +31,13 @@ type AttributeValue struct {
 	Deleted bool   `cbor:"3,keyasint,omitempty"` // the value in the document goes
 }
 
+// HasAttribute reports whether a change of a transient attribute would leave it as it is.
+func (s *State) HasAttribute(a *Attribute) bool {
+	values, _ := s.AttributeValues(a.Name)
+	i := slices.IndexFunc(values, func(v AttributeValue) bool { return v.Node == a.Node })
+	return !a.SetDelay && !a.Write && (a.Delete && i < 0 || !a.Delete && i >= 0 && values[i].Value == a.Value)
+}
+
 // AttributeValues returns the newest values of a transient attribute in order of nodes, those included that wait to
 // be written or are private. known says that the attribute exists, although it may have no value.
 func (s *State) AttributeValues(name string) (values []AttributeValue, known bool) {
