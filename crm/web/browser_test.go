@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,6 +21,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // The browser tests look at the page with a real Chromium and three real daemons. ".ci/web" starts these and says where they are in
@@ -327,7 +329,19 @@ func TestBrowser_Failover(t *testing.T) {
 	kill(t, base, "alpha")
 	waitText(t, ctx, "#old", "What you see may be old")
 	shot(t, ctx, "restart")
+	// A daemon that starts while its node is being fenced is ended again.
+	for beta, after := client.New(socket(base, "beta")), uint64(0); ; {
+		st, err := beta.Wait(ctx, after, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if slices.ContainsFunc(st.Fencing, func(f command.FencingRecord) bool { return f.Target == "alpha" && f.OK }) {
+			break
+		}
+		after = st.Index
+	}
 	start(t, base, "alpha")
+	do(t, ctx, chromedp.WaitNotVisible("#old", chromedp.ByQuery))
 	waitText(t, ctx, "#sum", "3 of 3 nodes online")
 	waitText(t, second, "#sum", "10 of 11 services running")
 }
