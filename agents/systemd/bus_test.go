@@ -148,12 +148,14 @@ func TestBus(t *testing.T) {
 	}
 }
 
-// On a machine without systemd a resource of class service is not there. When that was an error its stop failed, and the node was fenced.
+// A bus that is not there may be restarting, and is waited for.
 func TestBus_NotThere(t *testing.T) {
 	t.Parallel()
 	a := New(Config{Address: "unix:path=" + filepath.Join(t.TempDir(), "none"), DropIns: t.TempDir()})
-	res, _ := a.Run(context.Background(), request(agents.OpMonitor), nil)
-	if res.Status != agents.StatusError || !strings.Contains(res.Reason, "systemd does not answer") {
-		t.Errorf("Run() = %+v, want an error that says so", res)
+	req := request(agents.OpMonitor)
+	req.Timeout = pollTime
+	res, _ := a.Run(context.Background(), req, nil)
+	if res.Status != agents.StatusTimeout || !strings.Contains(res.Reason, "systemd does not answer") {
+		t.Errorf("Run() = %+v, want a time-out that says so", res)
 	}
 }

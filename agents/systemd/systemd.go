@@ -3,7 +3,8 @@
 // start and stop wait for the end of the job that systemd makes of them; monitor reads the unit's state. A start has succeeded
 // when the unit is active and still is a moment later: a job is done as soon as a process is there, also one that ends at once. A unit
 // that the cluster starts gets a drop-in in the folder of the run time (lost at the next boot), by which systemd does
-// not restart it by itself, and stops it only after quorated, which stops it in the order of the cluster.
+// not restart it by itself, and stops it only after quorated, which stops it in the order of the cluster. A stop has succeeded when
+// the processes of the unit, and of those that stop with it, are gone. While systemd does not answer, an operation is tried again until its time is over.
 //
 // A unit without suffix is a service. Units take no parameters. States: active and reloading are running;
 // activating and deactivating are waited for; inactive and failed are not running; a unit that is not there is not
@@ -42,20 +43,23 @@ const settleTime = time.Second
 // queryTime bounds questions that are no operations of a resource.
 const queryTime = 10 * time.Second
 
-// dropIn keeps systemd from acting on a unit that the cluster runs.
-const dropIn = `# Written by quorated when it started the unit; gone after the next boot.
-[Unit]
-Before=quorated.service
-[Service]
-Restart=no
-`
-
 // unitState is what systemd says of a unit.
 type unitState struct {
 	Load        string // loaded, not-found, masked, bad-setting, error
 	Active      string // active, reloading, inactive, failed, activating, deactivating
 	Sub         string
 	Description string
+	HasJob      bool     // a job of it waits or runs
+	Parts       []string // units that are stopped with it
+	Before      []string // units that start after it, and stop before it
+	After       []string // the other way round
+}
+
+// processes are those of a service.
+type processes struct {
+	Main   uint32   // 0 = there is none
+	All    []uint32 // in its control group
+	Spared bool     // a stop is not meant to end the children of Main (KillMode, systemd.kill(5))
 }
 
 // idle reports whether nothing of the unit runs.
@@ -67,6 +71,8 @@ func (s unitState) idle() bool {
 type manager interface {
 	// State loads a unit and returns its state.
 	State(ctx context.Context, unit string) (unitState, error)
+	// Processes returns the processes of a service; other units have none.
+	Processes(ctx context.Context, unit string) (processes, error)
 	// Job starts ("start"), stops or reloads a unit and returns the result of the job: done, failed, canceled,
 	// timeout, dependency or skipped. The job is cancelled when ctx ends. mode is one of systemd ("replace").
 	Job(ctx context.Context, verb, unit, mode string) (string, error)
@@ -81,6 +87,12 @@ type manager interface {
 
 // errNoUnit says that systemd knows no such unit.
 var errNoUnit = errors.New("no such unit")
+
+// errAway says that systemd gave no answer. That passes: each upgrade of it, or of the C library, has it execute itself anew.
+var errAway = errors.New("systemd does not answer")
+
+// errJob says that a job has ended, and not well.
+var errJob = errors.New("ended with")
 
 // Config says where systemd is.
 type Config struct {
@@ -128,6 +140,8 @@ func unitName(name string) string {
 	return name + ".service"
 }
 
+func isService(unit string) bool { return strings.HasSuffix(unit, ".service") }
+
 // Has reports whether systemd is here and knows the unit.
 func (a *Agent) Has(ctx context.Context, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, queryTime)
@@ -166,53 +180,73 @@ func done(rc agents.ExitCode, reason string) agents.Result {
 	return agents.Result{Status: agents.StatusDone, RC: rc, Reason: agents.CleanLine(reason, agents.MaxReason)}
 }
 
+// pause waits for pollTime, and reports whether ctx still holds.
+func pause(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(pollTime):
+		return true
+	}
+}
+
+// operate carries out an operation, from its beginning again whenever systemd was away: each may be repeated.
 func (a *Agent) operate(ctx context.Context, req agents.Request) agents.Result {
+	for {
+		res, err := a.attempt(ctx, req)
+		switch {
+		case err == nil:
+			return res
+		case errors.Is(err, errJob):
+			return done(agents.RCGeneric, err.Error())
+		case !errors.Is(err, errAway) || !pause(ctx):
+			return agents.Refused(req, agents.StatusError, agents.RCGeneric, err.Error())
+		}
+	}
+}
+
+// attempt carries out an operation over one connection. The result counts where there is no error.
+func (a *Agent) attempt(ctx context.Context, req agents.Request) (agents.Result, error) {
 	unit := unitName(req.Agent.Type)
 	m, err := a.cfg.dial(ctx)
 	if errors.Is(err, errNoUnit) {
-		return notInstalled(req, unit, err)
+		return notInstalled(req, unit, err), nil
 	}
 	if err != nil {
-		return agents.Refused(req, agents.StatusError, agents.RCGeneric, "systemd does not answer: "+err.Error())
+		return agents.Result{}, fmt.Errorf("%w: %w", errAway, err)
 	}
 	defer m.Close()
 	st, err := m.State(ctx, unit)
 	if errors.Is(err, errNoUnit) || err == nil && st.Load == "not-found" && st.idle() {
-		return notInstalled(req, unit, errNoUnit)
+		return notInstalled(req, unit, errNoUnit), nil
 	}
 	if err != nil {
-		return agents.Refused(req, agents.StatusError, agents.RCGeneric, err.Error())
+		return agents.Result{}, err
 	}
 	switch req.Operation {
 	case agents.OpMonitor:
-		return a.monitor(ctx, m, unit, st)
+		res, err := monitor(ctx, m, unit, st)
+		if err == nil && res.RC == agents.RCOK && req.Probe() {
+			if err := a.adopt(ctx, m, unit, st); err != nil {
+				res = done(agents.RCOK, err.Error()) // it runs all the same
+			}
+		}
+		return res, err
 	case agents.OpStart:
-		if a.cfg.Resetting != nil && a.cfg.Resetting() {
-			return done(agents.RCGeneric, subprocess.ErrEnding.Error())
+		return a.start(ctx, m, unit, st)
+	case agents.OpStop:
+		// systemd takes no job for an idle unit whose file it cannot use.
+		if st.Load == "loaded" || !st.idle() {
+			err = stop(ctx, m, unit, st)
 		}
-		if st.Load != "loaded" {
-			return done(agents.RCNotConfigured, fmt.Sprintf("unit %s cannot be started: it is %s (systemctl status %s)", unit, st.Load, unit))
-		}
-		if err := a.takeOver(ctx, m, unit); err != nil {
-			return done(agents.RCInsufficientPrivileges, err.Error())
-		}
-		if res := a.job(ctx, m, "start", unit, "replace"); res.Status != agents.StatusDone || res.RC != agents.RCOK {
-			return res
-		}
-		return a.settled(ctx, m, unit)
-	case agents.OpStop, agents.OpReload:
-		mode := "replace"
-		if req.Operation == agents.OpStop && m.Ending(ctx) {
-			// The unit is to be stopped after quorated (see dropIn), which waits for it: the order must not count now.
-			mode = "ignore-dependencies"
-		}
-		res := a.job(ctx, m, string(req.Operation), unit, mode)
-		if req.Operation == agents.OpStop && res.Status == agents.StatusDone && res.RC == agents.RCOK {
+		if err == nil {
 			a.giveBack(unit)
 		}
-		return res
+		return done(agents.RCOK, ""), err
+	case agents.OpReload:
+		return done(agents.RCOK, ""), job(ctx, m, "reload", unit, "replace")
 	}
-	return agents.Refused(req, agents.StatusNotSupported, agents.RCUnimplemented, fmt.Sprintf("units have no operation %s", req.Operation))
+	return agents.Refused(req, agents.StatusNotSupported, agents.RCUnimplemented, fmt.Sprintf("units have no operation %s", req.Operation)), nil
 }
 
 // notInstalled is the result where the unit cannot be running: a stop succeeds.
@@ -225,97 +259,78 @@ func notInstalled(req agents.Request, unit string, err error) agents.Result {
 }
 
 // monitor waits for a state that is none in between.
-func (a *Agent) monitor(ctx context.Context, m manager, unit string, st unitState) agents.Result {
+func monitor(ctx context.Context, m manager, unit string, st unitState) (agents.Result, error) {
 	for {
 		switch st.Active {
 		case "active", "reloading", "refreshing":
-			return done(agents.RCOK, "")
+			return done(agents.RCOK, ""), nil
 		case "inactive":
-			return done(agents.RCNotRunning, "")
+			return done(agents.RCNotRunning, ""), nil
 		case "failed":
-			return done(agents.RCNotRunning, fmt.Sprintf("unit %s has failed (systemctl status %s)", unit, unit))
+			if left, err := leftOver(ctx, m, unit, 0); err != nil || left != "" {
+				return done(agents.RCGeneric, left), err
+			}
+			return done(agents.RCNotRunning, fmt.Sprintf("unit %s has failed (systemctl status %s)", unit, unit)), nil
 		case "activating", "deactivating", "maintenance":
 		default:
-			return done(agents.RCGeneric, fmt.Sprintf("unit %s is in the unknown state %q", unit, agents.CleanLine(st.Active, 100)))
+			return done(agents.RCGeneric, fmt.Sprintf("unit %s is in the unknown state %q", unit, agents.CleanLine(st.Active, 100))), nil
 		}
-		timer := time.NewTimer(pollTime)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
-			return agents.Result{Status: agents.StatusError, RC: agents.RCGeneric, Reason: "unit " + unit + " is " + st.Active}
-		case <-timer.C:
+		if !pause(ctx) {
+			return agents.Result{}, fmt.Errorf("unit %s is %s", unit, st.Active)
 		}
-		next, err := m.State(ctx, unit)
-		if err != nil {
-			return agents.Result{Status: agents.StatusError, RC: agents.RCGeneric, Reason: agents.CleanLine(err.Error(), agents.MaxReason)}
+		var err error
+		if st, err = m.State(ctx, unit); err != nil {
+			return agents.Result{}, err
 		}
-		st = next
 	}
 }
 
+func (a *Agent) start(ctx context.Context, m manager, unit string, st unitState) (agents.Result, error) {
+	if a.cfg.Resetting != nil && a.cfg.Resetting() {
+		return done(agents.RCGeneric, subprocess.ErrEnding.Error()), nil
+	}
+	if st.Load != "loaded" {
+		// The file is one of this machine: "not configured" would keep the resource from all others, too.
+		return done(agents.RCNotInstalled, fmt.Sprintf("unit %s cannot be started: it is %s (systemctl status %s)", unit, st.Load, unit)), nil
+	}
+	if err := a.takeOver(ctx, m, unit, st); errors.Is(err, errAway) {
+		return agents.Result{}, err
+	} else if err != nil {
+		return done(agents.RCInsufficientPrivileges, err.Error()), nil
+	}
+	if err := job(ctx, m, "start", unit, "replace"); err != nil {
+		return agents.Result{}, err
+	}
+	return settled(ctx, m, unit)
+}
+
 // settled waits until a started unit has been active for settleTime.
-func (a *Agent) settled(ctx context.Context, m manager, unit string) agents.Result {
+func settled(ctx context.Context, m manager, unit string) (agents.Result, error) {
 	for end := time.Now().Add(settleTime); ; {
 		st, err := m.State(ctx, unit)
 		switch {
 		case err != nil:
-			return agents.Result{Status: agents.StatusError, RC: agents.RCGeneric, Reason: agents.CleanLine(err.Error(), agents.MaxReason)}
+			return agents.Result{}, err
 		case st.idle():
-			return done(agents.RCGeneric, fmt.Sprintf("unit %s was started and is %s: its program ended, or a condition of the unit is not met (systemctl status %s)", unit, st.Active, unit))
-		case st.Active != "active" || time.Now().Before(end):
-		default:
-			return done(agents.RCOK, "")
-		}
-		timer := time.NewTimer(pollTime)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
-			return agents.Result{Status: agents.StatusError, RC: agents.RCGeneric, Reason: "unit " + unit + " is " + st.Active}
-		case <-timer.C:
+			return done(agents.RCGeneric, fmt.Sprintf("unit %s was started and is %s: its program ended, or a condition of the unit is not met (systemctl status %s)", unit, st.Active, unit)), nil
+		case st.Active == "active" && !time.Now().Before(end):
+			return done(agents.RCOK, ""), nil
+		case !pause(ctx):
+			return agents.Result{}, fmt.Errorf("unit %s is %s", unit, st.Active)
 		}
 	}
 }
 
 // job runs a job of systemd to its end.
-func (a *Agent) job(ctx context.Context, m manager, verb, unit, mode string) agents.Result {
+func job(ctx context.Context, m manager, verb, unit, mode string) error {
 	result, err := m.Job(ctx, verb, unit, mode)
 	switch {
 	case err != nil:
-		return agents.Result{Status: agents.StatusError, RC: agents.RCGeneric, Reason: agents.CleanLine(fmt.Sprintf("%s %s: %v", verb, unit, err), agents.MaxReason)}
+		return fmt.Errorf("%s %s: %w", verb, unit, err)
 	case result == "done", result == "skipped":
-		return done(agents.RCOK, "")
-	}
-	return done(agents.RCGeneric, fmt.Sprintf("the %s job of unit %s ended with %q (systemctl status %s)", verb, unit, agents.CleanLine(result, 100), unit))
-}
-
-func (a *Agent) dropInFile(unit string) string {
-	return filepath.Join(a.cfg.DropIns, unit+".d", "50-quorate.conf")
-}
-
-// takeOver writes the drop-in of a unit, where it is not there yet.
-func (a *Agent) takeOver(ctx context.Context, m manager, unit string) error {
-	name := a.dropInFile(unit)
-	if old, err := os.ReadFile(name); err == nil && string(old) == dropIn {
 		return nil
 	}
-	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-		return fmt.Errorf("drop-in of unit %s: %w", unit, err)
-	}
-	if err := os.WriteFile(name, []byte(dropIn), 0o644); err != nil {
-		return fmt.Errorf("drop-in of unit %s: %w", unit, err)
-	}
-	if err := m.Reload(ctx); err != nil {
-		return fmt.Errorf("systemd reads its units again: %w", err)
-	}
-	return nil
-}
-
-// giveBack removes the drop-in of a stopped unit. systemd sees that when it next reads its units.
-func (a *Agent) giveBack(unit string) {
-	name := a.dropInFile(unit)
-	if os.Remove(name) == nil {
-		_ = os.Remove(filepath.Dir(name)) // stays where others have drop-ins in it
-	}
+	return fmt.Errorf("the %s job of unit %s %w %q (systemctl status %s)", verb, unit, errJob, agents.CleanLine(result, 100), unit)
 }
 
 // Metadata implements agents.Agent: the description of the unit, in the form of OCF.
@@ -324,7 +339,7 @@ func (a *Agent) Metadata(ctx context.Context, ref agents.Ref) ([]byte, error) {
 	defer cancel()
 	m, err := a.cfg.dial(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("systemd does not answer: %w", err)
+		return nil, fmt.Errorf("%w: %w", errAway, err)
 	}
 	defer m.Close()
 	unit := unitName(ref.Type)
@@ -344,7 +359,7 @@ func (a *Agent) List(ctx context.Context) ([]agents.Ref, error) {
 	defer cancel()
 	m, err := a.cfg.dial(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("systemd does not answer: %w", err)
+		return nil, fmt.Errorf("%w: %w", errAway, err)
 	}
 	defer m.Close()
 	units, err := m.Units(ctx)

@@ -22,6 +22,8 @@ type fake struct {
 	ending  bool
 	jobs    []string
 	reloads int
+	away    int // so many jobs get no answer
+	procs   processes
 }
 
 func (f *fake) State(context.Context, string) (unitState, error) {
@@ -35,10 +37,15 @@ func (f *fake) State(context.Context, string) (unitState, error) {
 	return st, nil
 }
 
+func (f *fake) Processes(context.Context, string) (processes, error) { return f.procs, nil }
+
 func (f *fake) Ending(context.Context) bool { return f.ending }
 
 func (f *fake) Job(ctx context.Context, verb, unit, mode string) (string, error) {
 	f.jobs = append(f.jobs, verb+" "+unit+" "+mode)
+	if f.away--; f.away >= 0 {
+		return "", errAway
+	}
 	if f.hang {
 		<-ctx.Done()
 		return "", ctx.Err()
@@ -52,7 +59,7 @@ func (f *fake) Units(context.Context) ([]string, error) {
 }
 func (f *fake) Close() error { return nil }
 
-func class(t *testing.T, f *fake) *Agent {
+func class(t *testing.T, f manager) *Agent {
 	t.Helper()
 	return New(Config{DropIns: t.TempDir(), dial: func(context.Context) (manager, error) { return f, nil }})
 }
@@ -90,9 +97,16 @@ func TestRun(t *testing.T) {
 		{"runs without a file", agents.OpMonitor, fake{states: []unitState{{Load: "not-found", Active: "active"}}}, agents.StatusDone, agents.RCOK, ""},
 		{"stop fails without a file", agents.OpStop, fake{states: []unitState{{Load: "not-found", Active: "active"}}, result: "failed"}, agents.StatusDone, agents.RCGeneric, "ended with"},
 		{"start fails", agents.OpStart, fake{states: []unitState{loaded("inactive")}, result: "failed"}, agents.StatusDone, agents.RCGeneric, `ended with "failed"`},
-		{"masked", agents.OpStart, fake{states: []unitState{{Load: "masked", Active: "inactive"}}}, agents.StatusDone, agents.RCNotConfigured, "it is masked"},
+		{"masked", agents.OpStart, fake{states: []unitState{{Load: "masked", Active: "inactive"}}}, agents.StatusDone, agents.RCNotInstalled, "it is masked"},
 		{"start hangs", agents.OpStart, fake{states: []unitState{loaded("inactive")}, hang: true}, agents.StatusTimeout, agents.RCGeneric, "timed out"},
 		{"stop", agents.OpStop, fake{states: []unitState{loaded("active")}, result: "done"}, agents.StatusDone, agents.RCOK, ""},
+		{"stop of a unit with a bad file", agents.OpStop, fake{states: []unitState{{Load: "bad-setting", Active: "inactive"}}, result: "failed"}, agents.StatusDone, agents.RCOK, ""},
+		{"systemd is away for a moment", agents.OpStop, fake{states: []unitState{loaded("inactive")}, away: 3, result: "done"}, agents.StatusDone, agents.RCOK, ""},
+		{"systemd stays away", agents.OpMonitor, fake{err: errAway}, agents.StatusTimeout, agents.RCGeneric, "does not answer"},
+		{"a process outlives the stop", agents.OpStop, fake{states: []unitState{loaded("active"), loaded("failed")}, result: "done", procs: processes{Main: 7, All: []uint32{8}}}, agents.StatusTimeout, agents.RCGeneric, "[8] still run"},
+		{"children are spared", agents.OpStop, fake{states: []unitState{loaded("active"), loaded("inactive")}, result: "done", procs: processes{Main: 7, All: []uint32{8}, Spared: true}}, agents.StatusDone, agents.RCOK, ""},
+		{"the main process is not", agents.OpStop, fake{states: []unitState{loaded("active"), loaded("inactive")}, result: "done", procs: processes{Main: 7, All: []uint32{7, 8}, Spared: true}}, agents.StatusTimeout, agents.RCGeneric, "[7] still run"},
+		{"failed with a process left", agents.OpMonitor, fake{states: []unitState{loaded("failed")}, procs: processes{All: []uint32{8}}}, agents.StatusDone, agents.RCGeneric, "still run"},
 		{"promote", agents.OpPromote, fake{states: []unitState{loaded("active")}}, agents.StatusNotSupported, agents.RCUnimplemented, "no operation promote"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -132,7 +146,7 @@ func TestRun_DropIn(t *testing.T) {
 	t.Parallel()
 	f := &fake{states: []unitState{loaded("inactive"), loaded("active")}, result: "done"}
 	a := class(t, f)
-	file := filepath.Join(a.cfg.DropIns, "web.service.d", "50-quorate.conf")
+	file := filepath.Join(a.cfg.DropIns, "web.service.d", "zz-quorate.conf")
 	for range 2 {
 		a.Run(t.Context(), request(agents.OpStart), nil)
 	}
@@ -153,6 +167,67 @@ func TestRun_StopWhileEnding(t *testing.T) {
 		if class(t, f).Run(t.Context(), request(agents.OpStop), nil); len(f.jobs) != 1 || f.jobs[0] != want {
 			t.Errorf("ending %v: jobs %q, want %q", ending, f.jobs, want)
 		}
+	}
+}
+
+// A unit that was running before the cluster came has to wait for it at a shutdown, too.
+func TestRun_Adopts(t *testing.T) {
+	t.Parallel()
+	a := class(t, &fake{states: []unitState{loaded("active")}})
+	a.Run(t.Context(), request(agents.OpMonitor), nil)
+	text, err := os.ReadFile(filepath.Join(a.cfg.DropIns, "web.service.d", dropInName))
+	if !strings.Contains(string(text), "Before=quorated.service") || strings.Contains(string(text), "Restart") {
+		t.Errorf("drop-in %q, %v; want the order and nothing else", text, err)
+	}
+}
+
+func TestDropIn_NoCycle(t *testing.T) {
+	t.Parallel()
+	if text := stoppedByCluster(unitState{After: []string{ownUnit}}); strings.Contains(text, "Before=") {
+		t.Errorf("drop-in of a unit that starts after the daemon: %q", text)
+	}
+}
+
+// handle is a systemd in which web stops at once and has parts that take a second.
+type handle struct {
+	fake
+	down map[string]time.Time
+}
+
+func (h *handle) State(_ context.Context, unit string) (unitState, error) {
+	st := loaded("active")
+	if at, asked := h.down[unit]; asked && time.Now().Before(at) {
+		st.HasJob = true
+	} else if asked {
+		st.Active = "inactive"
+	}
+	st.Parts = []string{"web.service"} // they may be bound to each other
+	if unit == "web.service" {
+		st.Parts, st.Before = []string{"early.service", "late.service", ownUnit}, []string{"late.service", ownUnit}
+	}
+	return st, nil
+}
+
+func (h *handle) Job(_ context.Context, _, unit, mode string) (string, error) {
+	h.jobs, h.down[unit] = append(h.jobs, unit), time.Now()
+	if mode == "replace" {
+		h.down["late.service"], h.down["early.service"] = time.Now(), time.Now().Add(time.Second)
+	}
+	return "done", nil
+}
+
+// The servers behind a unit that is only their handle must be down before they start elsewhere.
+func TestRun_StopsParts(t *testing.T) {
+	t.Parallel()
+	for ending, want := range map[bool]string{false: "web.service", true: "late.service web.service early.service"} {
+		synctest.Test(t, func(t *testing.T) {
+			h := &handle{fake{ending: ending}, map[string]time.Time{}}
+			res, _ := class(t, h).Run(t.Context(), request(agents.OpStop), nil)
+			early, _ := h.State(t.Context(), "early.service")
+			if got := strings.Join(h.jobs, " "); res.RC != agents.RCOK || !early.idle() || got != want {
+				t.Errorf("ending %v: %+v with jobs %q and a part that is %s; want success, jobs %q and the part down", ending, res, got, early.Active, want)
+			}
+		})
 	}
 }
 
