@@ -2,7 +2,7 @@
 // one argument and answer with the exit codes of the Linux Standard Base (LSB Core 5.0, 22.2).
 //
 // They take no parameters. monitor becomes status, whose codes mean something else than those of other actions:
-// 0 is running, 3 not running, 1 and 2 dead with a file left behind (so not running, too), and all others unknown, which
+// 0 is running, 3 not running, 1 and 2 dead with a file left behind (so not running, too), 5 not installed, and all others unknown, which
 // is a failure. The codes of other actions are those of OCF, which took them from LSB. A script that succeeds in
 // stopping what is stopped, and starting what is started, is the administrator's to choose; nothing here checks it.
 //
@@ -112,6 +112,9 @@ func statusCode(rc agents.ExitCode) agents.ExitCode {
 		return agents.RCOK
 	case 1, 2, 3:
 		return agents.RCNotRunning
+	case 5:
+		// Many scripts begin with "test -x $DAEMON || exit 5". As a failure, it would be followed by a stop that fails alike, and a fencing.
+		return agents.RCNotInstalled
 	}
 	return agents.RCGeneric
 }

@@ -90,7 +90,7 @@ func TestRun_StatusCodes(t *testing.T) {
 	t.Parallel()
 	a, dir := setup(t)
 	for code, want := range map[int]agents.ExitCode{0: agents.RCOK, 1: agents.RCNotRunning, 2: agents.RCNotRunning, 3: agents.RCNotRunning,
-		4: agents.RCGeneric, 5: agents.RCGeneric, 150: agents.RCGeneric} {
+		4: agents.RCGeneric, 5: agents.RCNotInstalled, 150: agents.RCGeneric} {
 		name := fmt.Sprintf("s%d", code)
 		write(t, dir, name, fmt.Sprintf("#!/bin/sh\nexit %d\n", code), 0o755)
 		if res, _ := a.Run(t.Context(), request(name, agents.OpMonitor), nil); res.RC != want {
