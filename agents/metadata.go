@@ -45,6 +45,7 @@ type Parameter struct {
 	Unique      bool   // no two resources may have the same value
 	UniqueGroup string // parameters of a group must be unique together (OCF 1.1)
 	Reloadable  bool   // a change needs no restart (OCF 1.1)
+	NotUnique   bool   // it says unique="0", which before OCF 1.1 was also the way to say Reloadable
 	Private     bool   // the value is a secret: marked so, or a parameter of a fence agent which is known to be one
 	Deprecated  bool
 	ReplacedBy  []string
@@ -189,6 +190,7 @@ func parameterOf(e *element) Parameter {
 		Name:        e.attrs["name"],
 		Required:    e.flag("required"),
 		Unique:      e.flag("unique"),
+		NotUnique:   e.attrs["unique"] != "" && !e.flag("unique"),
 		UniqueGroup: e.attrs["unique-group"],
 		Reloadable:  e.flag("reloadable"),
 		Private:     e.flag("private"),

@@ -13,13 +13,17 @@ import (
 )
 
 // reloading is how an agent takes over changed parameters. An agent says so by its metadata: it has the action reload-agent (reload
-// in older ones), and marks parameters as reloadable.
+// in older ones), and marks parameters as reloadable (as not unique in older ones).
 type reloading struct {
 	operation agents.Operation // "" = it does not
 	fixed     []string         // parameters that need a restart, sorted
 }
 
-func reloadingOf(text []byte) reloading {
+// looseProvider has the agents of the distribution. They say unique="0" of parameters that their reload does not take over: Route with
+// another table leaves the old route behind.
+const looseProvider = "heartbeat"
+
+func reloadingOf(ref agents.Ref, text []byte) reloading {
 	m, err := agents.ParseMetadata(text)
 	if err != nil {
 		return reloading{}
@@ -30,9 +34,12 @@ func reloadingOf(text []byte) reloading {
 			r.operation = op
 		}
 	}
+	older := r.operation == agents.OpReload && (m.OCFVersion == "" || m.OCFVersion == "1.0") && ref.Provider != looseProvider &&
+		!slices.ContainsFunc(m.Parameters, func(p agents.Parameter) bool { return p.Reloadable })
 	some := false
 	for _, p := range m.Parameters {
-		if some = some || p.Reloadable; !p.Reloadable {
+		reloadable := p.Reloadable || older && p.NotUnique
+		if some = some || reloadable; !reloadable {
 			r.fixed = append(r.fixed, p.Name)
 		}
 	}
@@ -87,7 +94,7 @@ func (c *reloadings) read(ref agents.Ref, text []byte) reloading {
 	if len(c.known) >= maxReloadings || c.known == nil {
 		c.known = map[agents.Ref]*readMetadata{}
 	}
-	m := &readMetadata{text, reloadingOf(text)}
+	m := &readMetadata{text, reloadingOf(ref, text)}
 	c.known[ref] = m
 	return m.says
 }
