@@ -262,7 +262,7 @@ func executionDate(doc *cib.Document) (time.Time, bool) {
 }
 
 func (s *simulation) input(doc *cib.Document, now time.Time) policy.Input {
-	return policy.Input{Document: doc, Now: now, Quorate: cib.IsTrue(doc.Head.HaveQuorum), Sanitized: true,
+	return policy.Input{Document: doc, Now: now, Quorate: cib.IsTrue(doc.Head.HaveQuorum), Sanitized: true, AsPacemaker: true,
 		Trace: model.Trace{Scores: s.o.scores, Utilization: s.o.utilization}}
 }
 

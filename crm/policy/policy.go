@@ -29,6 +29,8 @@ type Input struct {
 	// Sanitized says that secrets may have been removed from the document, as in a simulation of a saved
 	// one: a change of them alone then means nothing.
 	Sanitized bool
+	// AsPacemaker leaves out the rules of docs/policy/actions.md 9.5, for those who compare decisions with Pacemaker's.
+	AsPacemaker bool
 
 	Trace model.Trace // what to record beside the decision itself
 
@@ -74,6 +76,7 @@ func Decide(in Input) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.Options.AsPacemaker = in.AsPacemaker
 	assign.Prepare(c)
 	schedule.Internal(c)
 	schedule.CheckHistory(c)

@@ -15,13 +15,17 @@ import (
 // An agent that is given another one than at the start finds nothing there, and stops nothing.
 const whereParam = "where"
 
-// redefined are resources whose definition changes while they run, with the objects of the configuration that hold them. cp is not among
-// them: a decision between its demotion and its stop does not see any more that it is to be started anew.
-var redefined = []struct{ id, object string }{{"db1", "db1"}, {"db2", "db2"}, {"db3", "db3"}, {"ip", "site"}, {"web", "site"}, {"cd", "c-clone"}}
+// redefined are resources whose definition changes while they run, with the objects of the configuration that hold them.
+var redefined = []heldBy{{"db1", "db1"}, {"db2", "db2"}, {"db3", "db3"}, {"ip", "site"}, {"web", "site"}, {"cd", "c-clone"}, {"cp", "p-clone"}}
+
+// heldBy names a primitive and the object of the configuration that holds it.
+type heldBy struct{ id, object string }
 
 // redefine changes the definition of a resource.
-func (w *world) redefine() {
-	r := redefined[w.rng.IntN(len(redefined))]
+func (w *world) redefine() { w.relocate(redefined[w.rng.IntN(len(redefined))]) }
+
+// relocate gives a resource a new value of whereParam.
+func (w *world) relocate(r heldBy) {
 	w.places++
 	place := strconv.Itoa(w.places)
 	w.tell("operator: %s is at %s now", r.id, place)

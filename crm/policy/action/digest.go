@@ -95,7 +95,7 @@ func without(set []transition.Attr, drop func(name string) bool) []transition.At
 // counts as its start.
 func compared(entry *cib.HistoryOp) string {
 	switch entry.Operation {
-	case TaskPromote, TaskMigrateFrom:
+	case TaskPromote, TaskDemote, TaskMigrateFrom:
 		return TaskStart
 	case TaskMonitor:
 		if entry.Interval == 0 {
@@ -110,6 +110,11 @@ func compared(entry *cib.HistoryOp) string {
 func Compare(c *model.Cluster, r *model.Resource, node *model.Node, entry *cib.HistoryOp) (Verdict, string) {
 	task := compared(entry)
 	return verdict(c, r, task, entry, digestSet(c, r, task, entry.Interval, node)), task
+}
+
+// StartDigest is the digest of the parameters that a start of r on node would have now.
+func StartDigest(c *model.Cluster, r *model.Resource, node *model.Node) string {
+	return transition.Digest(digestSet(c, r, TaskStart, 0, node))
 }
 
 // SecretsOnly reports whether the parameters that are not secret are those with which a recorded operation

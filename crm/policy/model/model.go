@@ -209,6 +209,8 @@ type Options struct {
 	// Sanitized says that secret parameters may have been removed from the document, as in a simulation of
 	// a saved one, so that a change of them alone means nothing.
 	Sanitized bool
+	// AsPacemaker leaves out the rules of docs/policy/actions.md 9.5.
+	AsPacemaker bool
 
 	// Properties are all effective cluster properties under the names as written.
 	Properties map[string]string

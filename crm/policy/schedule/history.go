@@ -99,7 +99,8 @@ func (s *scheduler) checkResource(r *model.Resource, n *model.Node, h *cib.Resou
 			if !deferred {
 				s.cancelRecorded(r, n, e)
 			}
-		case e.Interval > 0 || e.Operation == monitor || e.Operation == start || e.Operation == promote || e.Operation == migrateFrom:
+		case e.Interval > 0 || e.Operation == monitor || e.Operation == start || e.Operation == promote || e.Operation == migrateFrom,
+			e.Operation == demote && !c.Options.AsPacemaker:
 			if deferred != action.UsesHostAddress(c, r) {
 				continue
 			}
@@ -188,6 +189,9 @@ func (s *scheduler) checkOperation(r *model.Resource, n *model.Node, e *cib.Hist
 func (s *scheduler) forceRestart(r *model.Resource, n *model.Node, task string, intervalMS int64) {
 	a := action.New(s.c, r, action.Key(r.ID, task, intervalMS), task, nil, false)
 	a.Interval = intervalMS
+	if intervalMS == 0 && r.PartialTarget == nil && !s.c.Options.AsPacemaker {
+		r.NotMigratable = true // it would arrive as it was, and be taken for changed
+	}
 	action.Because(a, "resource definition change", true)
 	action.Unfence(s.c, r, n, "Device parameters changed", nil)
 }

@@ -58,6 +58,7 @@ func Run(c *model.Cluster) {
 	for _, r := range c.Resources {
 		s.create(r)
 	}
+	s.successors()
 	c.Arrange()
 	s.behindConnections()
 	s.fencing()

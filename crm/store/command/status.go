@@ -395,6 +395,9 @@ func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
 	if p.OldSecret && n.Feature >= Level2 {
 		outdate(&op, nil)
 	}
+	if n.Feature >= Level2 {
+		carryOn(&op, p, ed.State(i).History[h].Operations)
+	}
 	probe := p.Task == "monitor" && p.IntervalMS == 0
 	failed := !n.success(r, p.Task, p.ExpectedRC)
 	switch {
