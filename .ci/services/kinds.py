@@ -278,7 +278,7 @@ class Units(Service):
     faults = (*Service.faults, "shutdown")
     quick = ("restart", "shutdown")
     text = f"""primitive ip ocf:noted:IPaddr2 params ip={ADDRESS} cidr_netmask=24 nic=eth0 op monitor interval=5s timeout=20s
-primitive store systemd:lab-store op monitor interval=5s timeout=20s
+primitive store systemd:lab-stores op monitor interval=5s timeout=20s
 primitive web systemd:lab-web op monitor interval=1s timeout=20s
 group site ip store web meta resource-stickiness=100
 """
@@ -291,13 +291,20 @@ group site ip store web meta resource-stickiness=100
         os.chmod(f"{lab.dir}/common/note", 0o755)
         for name, program in (("store", "/bin/sleep infinity"), ("web", "/usr/bin/python3 -m http.server 80 --directory /srv")):
             with open(f"{lab.dir}/common/units/lab-{name}.service", "w") as f:
-                f.write(f"""[Service]
+                f.write(f"""[Unit]
+After=default.target
+[Service]
 ExecStartPre=/lab/note {name} start begins
 ExecStart={program}
 ExecStartPost=/bin/sh -c 'sleep 0.3; /lab/note {name} start 0'
 ExecStop=/lab/note {name} stop begins
 ExecStopPost=/lab/note {name} stop 0
 """)
+        # The cluster knows the store by a handle, as Debian's postgresql.service is one: that is down before its part is.
+        with open(f"{lab.dir}/common/units/lab-stores.service", "w") as f:
+            f.write("[Unit]\nWants=lab-store.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n")
+        with open(f"{lab.dir}/common/units/lab-store.service", "a") as f:
+            f.write("ExecStop=/bin/sleep 0.1\n[Unit]\nPartOf=lab-stores.service\nBefore=lab-stores.service\n")
 
 
 class Slow(Service):
