@@ -15,8 +15,9 @@ import (
 // An agent that is given another one than at the start finds nothing there, and stops nothing.
 const whereParam = "where"
 
-// redefined are resources whose definition changes while they run, with the objects of the configuration that hold them.
-var redefined = []heldBy{{"db1", "db1"}, {"db2", "db2"}, {"db3", "db3"}, {"ip", "site"}, {"web", "site"}, {"cd", "c-clone"}, {"cp", "p-clone"}}
+// redefined are resources whose definition changes while they run, with the objects of the configuration that hold them. cp has
+// a script of its own, TestRedefinedAfterDemotion.
+var redefined = []heldBy{{"db1", "db1"}, {"db2", "db2"}, {"db3", "db3"}, {"ip", "site"}, {"web", "site"}, {"cd", "c-clone"}}
 
 // heldBy names a primitive and the object of the configuration that holds it.
 type heldBy struct{ id, object string }
