@@ -3,6 +3,7 @@ package node
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -22,11 +23,11 @@ type consensus struct {
 	counter     uint64
 	decoded     decoded
 
-	own     map[replica.RequestID]ownRequest // proposals of this node by the cores, to tell them when one is lost
-	asked   membership.Instant               // when the barrier was asked for
-	barrier replica.RequestID                // read that proves that this node is caught up with its leader
-	fresh   bool
-	role    replica.Role
+	own      map[replica.RequestID]ownRequest // proposals of this node by the cores, to tell them when one is lost
+	asked    membership.Instant               // when the barrier was asked for
+	barriers []replica.RequestID              // reads under way that make it fresh; on slow links or disks the next is asked before one is answered
+	fresh    bool
+	role     replica.Role
 
 	lastLeader membership.RaftID // the one that was known last
 }
@@ -164,18 +165,18 @@ func (c *consensus) refresh(now membership.Instant, r *replica.Role) {
 		c.fresh = false
 		return
 	}
-	if !c.fresh && (c.barrier == (replica.RequestID{}) || now >= c.asked.Add(askBarrier)) {
+	if !c.fresh && (len(c.barriers) == 0 || now >= c.asked.Add(askBarrier)) {
 		id := c.id()
 		c.asked = now // also when it is not taken: else nextAsk stays in the past, and the loop spins
 		if c.rep.Read(now, id) == nil {
-			c.barrier = id
+			c.barriers = append(c.barriers, id)
 		}
 	}
 }
 
 // stale forgets that this node is caught up: what that was worth has changed.
 func (c *consensus) stale() {
-	c.fresh, c.barrier = false, replica.RequestID{}
+	c.fresh, c.barriers = false, nil
 }
 
 // askBarrier is how long an answer may take before the question is asked again: it may have been lost with a
@@ -193,9 +194,9 @@ func (c *consensus) nextAsk() (membership.Instant, bool) {
 // read settles the answered reads; it returns those that came from outside.
 func (c *consensus) read(ids []replica.RequestID) (out []Reply) {
 	for _, id := range ids {
-		if id == c.barrier {
+		if slices.Contains(c.barriers, id) {
 			c.fresh = true
-			c.barrier = replica.RequestID{}
+			c.barriers = nil
 			continue
 		}
 		out = append(out, Reply{Request: id, Read: true, Index: c.state.Index})
@@ -206,8 +207,8 @@ func (c *consensus) read(ids []replica.RequestID) (out []Reply) {
 // dropped settles lost requests: cores of this node are told by kind, others get a reply.
 func (c *consensus) dropped(list []replica.Drop) (kinds []command.Kind, out []Reply) {
 	for _, d := range list {
-		if d.Request == c.barrier {
-			c.barrier = replica.RequestID{}
+		if at := slices.Index(c.barriers, d.Request); at >= 0 {
+			c.barriers = slices.Delete(c.barriers, at, at+1)
 			continue
 		}
 		if own, ok := c.own[d.Request]; ok {
