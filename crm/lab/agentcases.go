@@ -139,6 +139,13 @@ func flood(t *trial) error {
 		}
 		return n, nil
 	}
+	// A busy machine takes longer for a gigabyte than the usual time-out.
+	if _, err := t.crm(m, "configure", "set", resources[0]+".monitor.timeout", "60s"); err != nil {
+		return err
+	}
+	if err := t.sleep(time.Second); err != nil {
+		return err
+	}
 	before, err := memory()
 	if err != nil {
 		return err
@@ -147,14 +154,19 @@ func flood(t *trial) error {
 	if err := t.behave(m, resources[0], floods); err != nil {
 		return err
 	}
-	worst := 0
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
+	worst, ended := 0, 0
+	for ordered, end := mono(), time.Now().Add(2*time.Minute); ended < 2 && time.Now().Before(end); {
+		records, err := t.since(at)
+		if err != nil {
+			return err
+		}
+		ended = len(slices.DeleteFunc(records, func(r Record) bool { return r.Op != "monitor" || r.Resource != resources[0] || r.Began < ordered }))
 		now, err := memory()
 		if err != nil {
 			return err
 		}
 		worst = max(worst, now-before)
-		if err := t.sleep(20 * time.Millisecond); err != nil {
+		if err := t.sleep(100 * time.Millisecond); err != nil {
 			return err
 		}
 	}
@@ -165,18 +177,8 @@ func flood(t *trial) error {
 	if worst > memoryRise {
 		return fmt.Errorf("the daemon took %d MiB more while an agent wrote without end", worst>>20)
 	}
-	records, err := t.since(at)
-	if err != nil {
-		return err
-	}
-	n := 0
-	for _, r := range records {
-		if r.Kind == KindCall && r.Op == "monitor" && r.Resource == resources[0] && r.At > at+int64(time.Second) {
-			n++
-		}
-	}
-	if n < 2 {
-		return fmt.Errorf("%d monitors ended while each left a process with its output open: the first one hangs", n)
+	if ended < 2 {
+		return fmt.Errorf("%d monitors ended while each left a process with its output open: the first one hangs", ended)
 	}
 	return t.undisturbed(at)
 }

@@ -3,9 +3,11 @@ package lab
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
 	"os"
 	"testing"
-	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // pipes gives the switch a pipe in place of each tap, and returns the ends to read frames from.
@@ -40,18 +42,14 @@ func udp(from, to int, port uint16) []byte {
 // arrived takes what a node has got so far.
 func arrived(t *testing.T, f *os.File) int {
 	t.Helper()
-	if err := f.SetReadDeadline(time.Now().Add(5 * time.Millisecond)); err != nil {
+	n, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCINQ) // FIONREAD of pipe(7)
+	if err == nil {
+		_, err = io.CopyN(io.Discard, f, int64(n))
+	}
+	if err != nil {
 		t.Fatal(err)
 	}
-	buf := make([]byte, 1<<16)
-	total := 0
-	for {
-		n, err := f.Read(buf)
-		total += n
-		if err != nil {
-			return total / 42
-		}
-	}
+	return n / 42
 }
 
 func TestSwitch_Paths(t *testing.T) {
