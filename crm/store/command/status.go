@@ -22,7 +22,7 @@ const (
 	StatusNotConnected = 8
 )
 
-// Exit codes of agents (spec/02-state.md 8.1).
+// Exit codes of agents (docs/policy/state.md 8.1).
 const (
 	rcOK               = 0
 	rcPromoted         = 8
