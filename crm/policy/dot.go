@@ -77,9 +77,9 @@ func newestFirst(c *model.Cluster) iter.Seq[*model.Action] {
 	of := make([]int32, c.ActionCount()+1) // by number of an action: its row, counted from 1
 	left := make([]int, len(rows))         // probes of a row that are still to come
 	for i, w := range rows {
-		left[i] = len(w.Spots)
-		for _, s := range w.Spots {
-			of[s.Number] = int32(i) + 1
+		left[i] = w.Len()
+		for k := range w.Len() {
+			of[w.Number(k)] = int32(i) + 1
 		}
 	}
 	return func(yield func(*model.Action) bool) {
@@ -104,7 +104,7 @@ func newestFirst(c *model.Cluster) iter.Seq[*model.Action] {
 // probeOf is the probe in place i of a row as an action.
 func probeOf(w *model.Row, i int) model.Action {
 	one := *w.Action
-	one.Node, one.Number = w.Node(i), int(w.Spots[i].Number)
+	one.Node, one.Number = w.Node(i), w.Number(i)
 	return one
 }
 
@@ -124,7 +124,7 @@ func (in input) first() *model.Action {
 
 func (in input) number() int {
 	if w := in.rel.First.Row; w != nil {
-		return int(w.Spots[in.spot].Number)
+		return w.Number(in.spot)
 	}
 	return in.rel.First.Number
 }
@@ -140,7 +140,7 @@ func inputs(a *model.Action) []input {
 			list = append(list, input{rel: rel})
 		default:
 			rows = true
-			for i := range w.Spots {
+			for i := range w.Len() {
 				if !rel.Apart || w.Node(i) == a.Node {
 					list = append(list, input{rel, i})
 				}

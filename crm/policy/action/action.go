@@ -377,9 +377,9 @@ func Probe(c *model.Cluster, r *model.Resource, node *model.Node) *model.Action 
 	return operation(c, r, TaskMonitor, 0, node, false)
 }
 
-// ProbeRow starts a row of probes of r, of which room are expected, or returns nil where each probe has to be an action of
+// ProbeRow starts a row of probes of r, or returns nil where each probe has to be an action of
 // its own: one might be found or asked for already, or differ from node to node.
-func ProbeRow(c *model.Cluster, r *model.Resource, room int) *model.Row {
+func ProbeRow(c *model.Cluster, r *model.Resource) *model.Row {
 	if len(r.Active) > 0 || r.LockNode != nil || r.Probes != nil || FindTask(r, TaskMonitor, nil) != nil || !values.SameParams(r) {
 		return nil
 	}
@@ -387,7 +387,7 @@ func ProbeRow(c *model.Cluster, r *model.Resource, room int) *model.Row {
 	if m.Op != nil && m.Op.Config != nil && len(m.Op.Config.Params) > 0 {
 		return nil
 	}
-	w := c.NewRow(r, Key(r.ID, TaskMonitor, 0), TaskMonitor, room)
+	w := c.NewRow(r, Key(r.ID, TaskMonitor, 0), TaskMonitor)
 	w.Action.Op, w.Action.Runnable, w.Action.TargetRC = m.Op, true, 7 // not running
 	return w
 }

@@ -43,9 +43,9 @@ func each(a *model.Action) []*model.Action {
 	if a.Row == nil {
 		return []*model.Action{a}
 	}
-	list := make([]*model.Action, 0, len(a.Row.Spots))
+	list := make([]*model.Action, 0, a.Row.Len())
 	row := a.Row
-	for i := range row.Spots {
+	for i := range row.Len() {
 		list = append(list, a.Resource.Probe(row.Node(i)))
 	}
 	return list

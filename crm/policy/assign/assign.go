@@ -34,10 +34,7 @@ type assigner struct {
 
 func newAssigner(c *model.Cluster) *assigner {
 	a := &assigner{
-		c: c, byIndex: make([]*model.Node, c.NodeCount()), chosen: make([]int32, len(c.All)), inSet: make([]bool, len(c.All)),
-	}
-	for _, n := range c.Nodes {
-		a.byIndex[n.Index] = n
+		c: c, byIndex: c.ByIndex(), chosen: make([]int32, len(c.All)), inSet: make([]bool, len(c.All)),
 	}
 	for _, r := range c.All {
 		if len(r.Allowed) < len(a.byIndex) {

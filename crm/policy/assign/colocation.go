@@ -605,10 +605,7 @@ func (a *assigner) applyBundle(x, p *model.Resource, c *model.Colocation) {
 // must not be blocked, and have the role unless that is RoleUnknown. current asks for the present nodes and
 // roles instead of the assigned ones. Of a bundle, its container is returned. nil = there is none.
 func Compatible(c *model.Cluster, x, q *model.Resource, role model.Role, current bool) *model.Resource {
-	a := assigner{c: c, byIndex: make([]*model.Node, c.NodeCount())}
-	for _, n := range c.Nodes {
-		a.byIndex[n.Index] = n
-	}
+	a := assigner{c: c, byIndex: c.ByIndex()}
 	return a.compatible(x, q, role, "", current)
 }
 

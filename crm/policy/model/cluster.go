@@ -114,6 +114,17 @@ func (c *Cluster) Referred(id string) *Resource {
 	return nil
 }
 
+// ByIndex lists the nodes by Node.Index. The list is shared.
+func (c *Cluster) ByIndex() []*Node {
+	if len(c.store.nodes) != len(c.Nodes) {
+		c.store.nodes = make([]*Node, len(c.Nodes))
+		for _, n := range c.Nodes {
+			c.store.nodes[n.Index] = n
+		}
+	}
+	return c.store.nodes
+}
+
 // NodeCount is the number of nodes, which bounds Node.Index.
 func (c *Cluster) NodeCount() int { return len(c.Nodes) }
 

@@ -1,6 +1,9 @@
 package model
 
-import "slices"
+import (
+	"slices"
+	"sort"
+)
 
 // Row is the probes of one resource on several nodes where they differ by nothing but the node: all are required, can
 // run, wait for nothing, and come before the same actions with the same effects. A cluster that starts has a probe of
@@ -12,20 +15,49 @@ type Row struct {
 	// Action stands for the probes in the resource's list of actions and in relations. It has no node, and is
 	// not among Cluster.Actions.
 	Action *Action
-	Spots  []Spot // in order of their numbers, each node once
 
-	c   *Cluster
-	own [1]*Action // Action as a list
+	length  int32
+	last    stretch
+	earlier []stretch
+	c       *Cluster
+	own     [1]*Action // Action as a list
 }
 
-// Spot is one probe of a row. It is small: a large cluster has many millions.
-type Spot struct {
-	node   int32 // Node.Index
-	Number int32
+// stretch is probes of a row whose nodes (Node.Index) and numbers each rise in equal steps. A large cluster has many millions of probes, and
+// where its nodes are alike a row is one stretch.
+type stretch struct {
+	from               int32 // place of its first probe in the row
+	node, nodeStep     int32
+	number, numberStep int32
 }
+
+// at is the node and number of the probe in place i of the row.
+func (s *stretch) at(i int32) (node, number int32) {
+	return s.node + (i-s.from)*s.nodeStep, s.number + (i-s.from)*s.numberStep
+}
+
+func (w *Row) at(i int) (node, number int32) {
+	if int32(i) >= w.last.from {
+		return w.last.at(int32(i))
+	}
+	behind := sort.Search(len(w.earlier), func(k int) bool { return w.earlier[k].from > int32(i) })
+	return w.earlier[behind-1].at(int32(i))
+}
+
+// Len is how many probes the row has: in order of their numbers, each node once.
+func (w *Row) Len() int { return int(w.length) }
 
 // Node is where the probe in place i of the row is.
-func (w *Row) Node(i int) *Node { return w.c.store.nodes[w.Spots[i].node] }
+func (w *Row) Node(i int) *Node {
+	node, _ := w.at(i)
+	return w.c.ByIndex()[node]
+}
+
+// Number is the number of the action that the probe in place i of the row is.
+func (w *Row) Number(i int) int {
+	_, number := w.at(i)
+	return int(number)
+}
 
 // RowEffects reports whether an ordering with these effects means the same for each probe of a row that comes first, and
 // changes none.
@@ -33,25 +65,15 @@ func RowEffects(e Effects) bool {
 	return e == IfRequiredSameNode || e&Seq != 0 && e&^(Seq|UnlessMigrating) == 0
 }
 
-// NewRow starts a row of probes of r, which must have none yet. room is for how many probes.
-func (c *Cluster) NewRow(r *Resource, key, task string, room int) *Row {
+// NewRow starts a row of probes of r, which must have none yet.
+func (c *Cluster) NewRow(r *Resource, key, task string) *Row {
 	a := c.action()
-	if len(c.store.nodes) != len(c.Nodes) {
-		c.store.nodes = make([]*Node, len(c.Nodes))
-		for _, n := range c.Nodes {
-			c.store.nodes[n.Index] = n
-		}
-	}
 	if len(c.store.rowRoom) == 0 {
 		c.store.rowRoom = make([]Row, slab(len(c.store.rows)))
 	}
 	w := &c.store.rowRoom[0]
 	c.store.rowRoom = c.store.rowRoom[1:]
-	if len(c.store.spots) < room {
-		c.store.spots = make([]Spot, max(room, slab(c.store.count)))
-	}
-	w.Action, w.Spots, w.c, w.own[0] = a, c.store.spots[:0:room], c, a
-	c.store.spots = c.store.spots[room:]
+	w.Action, w.c, w.own[0] = a, c, a
 	a.Resource, a.Key, a.Task, a.Row = r, key, task, w
 	r.Row, r.Probes = w, w.own[:]
 	r.Actions = extend(r.Actions, a, &c.store.lists)
@@ -62,15 +84,27 @@ func (c *Cluster) NewRow(r *Resource, key, task string, room int) *Row {
 // Add adds the probe on n, with the next number.
 func (w *Row) Add(n *Node) {
 	w.c.store.count++
-	if len(w.Spots) == 0 {
-		w.Action.Number = w.c.store.count
+	node, number, s := int32(n.Index), int32(w.c.store.count), &w.last
+	switch nextNode, nextNumber := s.at(w.length); {
+	case w.length == 0:
+		w.Action.Number, s.node, s.number = w.c.store.count, node, number
+	case w.length == s.from+1:
+		s.nodeStep, s.numberStep = node-s.node, number-s.number
+	case node != nextNode || number != nextNumber:
+		w.earlier = append(w.earlier, *s)
+		*s = stretch{from: w.length, node: node, number: number}
 	}
-	w.Spots = append(w.Spots, Spot{int32(n.Index), int32(w.c.store.count)})
+	w.length++
 }
 
 // On reports whether the row has a probe on n.
 func (w *Row) On(n *Node) bool {
-	return slices.ContainsFunc(w.Spots, func(s Spot) bool { return int(s.node) == n.Index })
+	for i := range w.Len() {
+		if node, _ := w.at(i); int(node) == n.Index {
+			return true
+		}
+	}
+	return false
 }
 
 // Rows lists the rows of probes that were not spread, the oldest first.
@@ -90,13 +124,13 @@ func (r *Resource) Spread() {
 func (w *Row) spread() {
 	c, of := w.c, w.Action
 	r := of.Resource
-	list := make([]*Action, len(w.Spots))
+	list := make([]*Action, w.Len())
 	r.Row, r.Probes = nil, make([]*Action, c.NodeCount())
-	for i, s := range w.Spots {
+	for i := range list {
 		a := c.action()
 		*a = *of
-		a.Node, a.Number, a.Row, a.After = w.Node(i), int(s.Number), nil, nil
-		list[i], r.Probes[s.node] = a, a
+		a.Node, a.Number, a.Row, a.After = w.Node(i), w.Number(i), nil, nil
+		list[i], r.Probes[a.Node.Index] = a, a
 	}
 	for _, rel := range of.After {
 		each := make([]*Relation, len(list))

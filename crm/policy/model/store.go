@@ -12,7 +12,6 @@ type store struct {
 	lists     []*Action   // room for lists of actions
 	links     []*Relation // room for lists of relations
 	rowRoom   []Row
-	spots     []Spot
 	nodes     []*Node // by Node.Index, for rows
 	byKey     map[string]*Action
 	marks     uint32

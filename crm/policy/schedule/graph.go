@@ -27,7 +27,7 @@ type grapher struct {
 // probes of a resource stay one synapse where they can.
 func Graph(c *model.Cluster, rows bool) *transition.Graph {
 	for _, w := range c.Rows() {
-		for i := range w.Spots {
+		for i := range w.Len() {
 			if n := w.Node(i); !n.Online || n.Unclean {
 				w.Action.Resource.Spread() // not all of it will be carried out
 				break
@@ -65,7 +65,7 @@ func write(c *model.Cluster, rows bool) *grapher {
 		if g.whole(w) {
 			room++
 		} else {
-			room += len(w.Spots)
+			room += w.Len()
 		}
 	}
 	for _, a := range c.Actions {
@@ -315,8 +315,8 @@ func (g *grapher) row(w *model.Row) {
 			Action: transition.Action{Number: a.Number, Operation: operation, Place: &nowhere}})
 		return
 	}
-	for i := len(w.Spots) - 1; i >= 0; i-- {
-		number := int(w.Spots[i].Number)
+	for i := w.Len() - 1; i >= 0; i-- {
+		number := w.Number(i)
 		g.actions = append(g.actions, a)
 		g.index[number] = int32(len(g.actions))
 		g.graph.Synapses = append(g.graph.Synapses, transition.Synapse{Priority: p,
@@ -327,8 +327,8 @@ func (g *grapher) row(w *model.Row) {
 // each yields the numbers and places of the probes of a row, the newest first.
 func (g *grapher) each(w *model.Row) iter.Seq2[int, *transition.Place] {
 	return func(yield func(int, *transition.Place) bool) {
-		for i := len(w.Spots) - 1; i >= 0; i-- {
-			if !yield(int(w.Spots[i].Number), g.attrs.at(w.Node(i))) {
+		for i := w.Len() - 1; i >= 0; i-- {
+			if !yield(w.Number(i), g.attrs.at(w.Node(i))) {
 				return
 			}
 		}
@@ -358,7 +358,7 @@ func (g *grapher) action(a *model.Action) {
 		if g.s.counts(rel, rel.Effects) {
 			rel.Used = true
 			if row := rel.First.Row; row != nil && !rel.Apart && !g.whole(row) {
-				g.count += len(row.Spots)
+				g.count += row.Len()
 			} else {
 				g.count++
 			}
@@ -391,9 +391,9 @@ func (g *grapher) link() {
 				all = append(all, g.ofRow(rel, row))
 				continue
 			} else if row != nil {
-				for i := range row.Spots {
+				for i := range row.Len() {
 					if !rel.Apart || row.Node(i) == t.Node {
-						all = append(all, transition.Input{Synapse: int(g.index[row.Spots[i].Number]) - 1})
+						all = append(all, transition.Input{Synapse: int(g.index[row.Number(i)]) - 1})
 					}
 				}
 				rows = true

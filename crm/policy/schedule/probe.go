@@ -39,23 +39,21 @@ func (s *scheduler) probes() {
 	}
 }
 
-// probedAlike counts the nodes that will be probed; 0 = the probes of a resource may differ from one node to
-// another.
-func (s *scheduler) probedAlike() int {
-	c, count := s.c, 0
+// probedAlike reports whether the probes of a resource differ by nothing but their node.
+func (s *scheduler) probedAlike() bool {
+	c := s.c
 	if c.UnfencingInUse || c.Options.Placement != model.PlaceDefault {
-		return 0
+		return false
 	}
 	for _, n := range c.Nodes {
 		if !n.Online || n.Unclean || n.ProbesDisabled {
 			continue
 		}
 		if n.Kind != model.ClusterNode || n.Pending {
-			return 0
+			return false
 		}
-		count++
 	}
-	return count
+	return true
 }
 
 // probedStart is a resource that is probed and what starts after that: itself or its clone.
@@ -81,6 +79,10 @@ func (s *scheduler) probe(r *model.Resource, n *model.Node) bool {
 }
 
 func (s *scheduler) probePrimitive(r *model.Resource, n *model.Node) bool {
+	if r.Row != nil && !r.KnownOn(n) && s.everywhere(r) {
+		r.Row.Add(n) // the rest is the same on all nodes, and was asked when the row began
+		return true
+	}
 	if r.KnownOn(n) || r.Removed || (r.Launcher != nil && !r.Connection) {
 		return false
 	}
@@ -171,14 +173,7 @@ func (s *scheduler) everywhere(r *model.Resource) bool {
 // inRow adds the probe of r on n to the row of r, if it has one or may have one.
 func (s *scheduler) inRow(r, starting *model.Resource, n *model.Node) bool {
 	if r.Row == nil {
-		if s.alike == 0 || action.FindTask(starting, reload, nil) != nil {
-			return false
-		}
-		room := s.alike
-		if starting != r {
-			room = 1 // of a clone, each instance is probed on a node of its own
-		}
-		if action.ProbeRow(s.c, r, room) == nil {
+		if !s.alike || action.FindTask(starting, reload, nil) != nil || action.ProbeRow(s.c, r) == nil {
 			return false
 		}
 		s.probed = append(s.probed, probedStart{r, starting})

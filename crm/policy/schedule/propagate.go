@@ -154,7 +154,7 @@ func (s *scheduler) look(t *model.Action, row *model.Row) {
 	if t.Resource == nil || t.Resource.Kind == cib.Primitive {
 		return
 	}
-	for i := len(row.Spots) - 1; i >= 0; i-- {
+	for i := row.Len() - 1; i >= 0; i-- {
 		flagsFor(t, row.Node(i))
 		if t.Resource.Kind == cib.Group {
 			return // it is the same on every node

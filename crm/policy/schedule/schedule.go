@@ -32,7 +32,7 @@ type scheduler struct {
 	budget int  // how many updates propagation may still make
 	full   bool // maxOrderings was reached
 
-	alike     int // nodes to probe, where the probes of a resource are alike on all; else 0
+	alike     bool // the probes of a resource are alike on all nodes
 	probed    []probedStart
 	starts    []bool  // by Resource.Index: is in probed
 	discovery []uint8 // see everywhere
