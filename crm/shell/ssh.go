@@ -20,7 +20,9 @@ func remote(ctx context.Context, node, command string) error {
 
 // remoteOutput is remote with standard input and output.
 func remoteOutput(ctx context.Context, node, command string, input []byte) ([]byte, error) {
-	out, err := outputOn(node, exec.CommandContext(ctx, "ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "--", node, command), input)
+	// A node that is fenced meanwhile closes no connection: ssh gives up after three questions without an answer.
+	ssh := exec.CommandContext(ctx, "ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=10", "--", node, command)
+	out, err := outputOn(node, ssh, input)
 	var ended *exec.ExitError
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
