@@ -44,7 +44,7 @@ var errorCodes = []errorCode{
 	{"no-service-manager", "systemd is not there to start or stop the daemon with.", "", []string{"start quorated anew, then give the same command again", "run quorated under your service manager"}},
 	{"not-installed", "A part of the installation is missing beside this program.", "`crm version --verify` compares all files with what was installed.",
 		[]string{`an installation has it beside crm; "make build" makes it`, `"make install" and the packages write it`}},
-	{"no-ssh", "The command has to run on another node, and there is no ssh here to reach it.", "", []string{`run "%s" on %s`}},
+	{"no-ssh", "The command has to run on another node, and ssh is missing here or cannot log in there without a question.", "", []string{`run "%s" on %s`}},
 
 	{"asks-first", "The command changes something that cannot simply be taken back, and asks first; here nobody can answer, as in a script.",
 		"Look at what it prints, then say yes beforehand: by `--yes`, or by `--plan ID`, which holds only while the plan is the same.",
