@@ -192,7 +192,7 @@ func (s *simulation) load(in io.Reader) (*cib.Document, error) {
 		data, err = readDocument(s.o.file)
 	default:
 		if data, err = io.ReadAll(io.LimitReader(in, maxDocument)); err == nil {
-			data, err = unpacked(data, maxDocument)
+			data, err = cib.Unpack(data, maxDocument)
 		}
 	}
 	if err != nil {
@@ -219,7 +219,7 @@ func readDocument(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if data, err = unpacked(data, maxDocument); err != nil {
+	if data, err = cib.Unpack(data, maxDocument); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return data, nil
