@@ -151,7 +151,13 @@ func waitText(t *testing.T, ctx context.Context, selector, want string) string {
 }
 
 func click(label string) chromedp.Action {
-	return chromedp.Click(`//button[contains(., "`+label+`")]`, chromedp.BySearch)
+	return press(`//button[contains(., "` + label + `")]`)
+}
+
+// press waits for a button to be there and presses it in one step: a notice that comes or goes would put another one under the mouse.
+func press(xpath string) chromedp.Action {
+	return chromedp.Poll(`(b => b && b.offsetParent && !b.disabled && (b.click(), true))(document.evaluate('`+xpath+`', document).iterateNext())`, nil,
+		chromedp.WithPollingInterval(50*time.Millisecond))
 }
 
 // choose picks an option of a select, as a hand does.
@@ -207,7 +213,7 @@ func TestBrowser_Look(t *testing.T) {
 	waitText(t, ctx, "#askdoes", "Stop web3")
 	waitText(t, ctx, "#askstops", "web3")
 	shot(t, ctx, "plan")
-	do(t, ctx, chromedp.Click("#yes", chromedp.ByQuery), chromedp.WaitNotVisible("#yes", chromedp.ByQuery), chromedp.Click("#no", chromedp.ByQuery), chromedp.Click("#close", chromedp.ByQuery))
+	do(t, ctx, chromedp.Click("#yes", chromedp.ByQuery), chromedp.WaitNotVisible("#yes", chromedp.ByQuery), chromedp.Click("#no", chromedp.ByQuery), press(`//*[@id="close"]`))
 	do(t, ctx, chromedp.Evaluate(`$('find').value = ''; $('find').oninput()`, nil))
 	waitText(t, ctx, ".node.none", "web3")
 
@@ -216,7 +222,7 @@ func TestBrowser_Look(t *testing.T) {
 	waitText(t, ctx, "#line", "Stop")
 	waitText(t, ctx, "#line", "start of broken on")
 	shot(t, ctx, "then")
-	do(t, ctx, chromedp.Click("#line button", chromedp.ByQuery), chromedp.WaitVisible("#past", chromedp.ByQuery))
+	do(t, ctx, press(`//ol[@id="line"]//button`), chromedp.WaitVisible("#past", chromedp.ByQuery))
 	waitText(t, ctx, "#sum", "Now: ") // what is below is the past
 	shot(t, ctx, "past")
 	do(t, ctx, click("Back to the present"), click("Definition"))
@@ -259,7 +265,7 @@ func TestBrowser_Reader(t *testing.T) {
 	defer func() { reader.Process.Kill(); reader.Wait() }()
 	ctx := browse(t, printed(t, out))
 	waitText(t, ctx, "#sum", "3 of 3 nodes online")
-	do(t, ctx, click("web5"), chromedp.WaitVisible("#card", chromedp.ByQuery), chromedp.Click(`//div[@id="cardacts"]/button[text()="Stop"]`, chromedp.BySearch))
+	do(t, ctx, click("web5"), chromedp.WaitVisible("#card", chromedp.ByQuery), press(`//div[@id="cardacts"]/button[text()="Stop"]`))
 	waitText(t, ctx, "#askdoes", "Stop web5")
 	waitText(t, ctx, "#askdenied", "You may not stop a resource: daemon (uid:1) has only the role reader. Ask somebody who may: root.")
 	waitText(t, ctx, "#cardlooks", "change nothing")
@@ -290,7 +296,7 @@ func TestBrowser_Failover(t *testing.T) {
 	do(t, second, chromedp.Navigate(value[string](t, ctx, "location.origin")), chromedp.WaitVisible(`.svc`, chromedp.ByQuery))
 	do(t, ctx, size(1280, 900, false), chromedp.Evaluate(`document.getElementById('map').open = true`, nil))
 	moved := value[string](t, ctx, "view.status.resources.find(r => r.nodes && r.nodes[0] === 'gamma' && r.id.startsWith('web')).id")
-	do(t, second, chromedp.Click(`//button[@data-key="`+moved+`@gamma"]`, chromedp.BySearch), chromedp.WaitVisible("#card", chromedp.ByQuery))
+	do(t, second, press(`//button[@data-key="`+moved+`@gamma"]`), chromedp.WaitVisible("#card", chromedp.ByQuery))
 	waitText(t, second, "#cardstate", "on gamma")
 	kill(t, base, "gamma")
 	waitText(t, ctx, "#troubles", "gamma does not answer")
@@ -307,7 +313,7 @@ func TestBrowser_Failover(t *testing.T) {
 	shot(t, ctx, "recovered")
 	do(t, ctx, front.BringToFront(), click("Then")) // what lies behind another page is drawn once in a while
 	waitText(t, ctx, "#line", "reboot of gamma by")
-	do(t, ctx, chromedp.Click(`//ol[@id="line"]/li[contains(., "gamma")]/button`, chromedp.BySearch), chromedp.WaitVisible("#past svg", chromedp.ByQuery))
+	do(t, ctx, press(`//ol[@id="line"]/li[contains(., "gamma")]/button`), chromedp.WaitVisible("#past svg", chromedp.ByQuery))
 	shot(t, ctx, "failover-past")
 	do(t, ctx, click("Back to the present"))
 
