@@ -208,8 +208,11 @@ func (s *Shell) healthy(ctx context.Context) error {
 	}
 	look := &outlook{cluster: cluster, state: snap.State, local: local, quorate: leader != ""}
 	var wrong []string
+	waiting := look.homeless() // a drill takes nothing from these, and they may wait on purpose, as for a ticket
 	for _, n := range look.notices() {
-		wrong = append(wrong, n.What)
+		if !slices.Contains(waiting, n) {
+			wrong = append(wrong, n.What)
+		}
 	}
 	if len(wrong) == 0 {
 		return nil
