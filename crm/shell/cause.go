@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // notFound says that something which was named is not there.
@@ -44,6 +45,8 @@ func causeOf(err error) string {
 		return "in-use"
 	case holds[*editor.ConflictError](err):
 		return api.CodeConflict
+	case holds[*command.LevelError](err):
+		return api.CodeState
 	case holds[*audit.BadRecord](err):
 		return "log-damaged"
 	case holds[*editor.BusyError](err), errors.Is(err, context.DeadlineExceeded):

@@ -92,6 +92,9 @@ func (b *Live) configuration(ctx context.Context, scope client.Scope, quick bool
 
 // Commit implements Backend.
 func (b *Live) Commit(ctx context.Context, base *Snapshot, changes []cib.Change, opts Options) error {
+	if err := b.checkLevel(ctx, base, changes); err != nil {
+		return err
+	}
 	closed, secrets, told, err := b.seal(ctx, base, changes)
 	switch {
 	case err == nil:
@@ -142,6 +145,20 @@ func (b *Live) Commit(ctx context.Context, base *Snapshot, changes []cib.Change,
 			return invalid
 		}
 	}
+}
+
+// checkLevel refuses changes that are too new for the cluster. The daemon does so, too, unless it is an older one, which
+// drops the fields that it does not know without a word.
+func (b *Live) checkLevel(ctx context.Context, base *Snapshot, changes []cib.Change) error {
+	e := &command.Entry{Kind: command.KindConfig, Config: &command.Config{Changes: changes}}
+	if base.State.CheckLevel(e) == nil {
+		return nil
+	}
+	now, err := b.Load(ctx) // the level may have been raised since
+	if err != nil {
+		return err
+	}
+	return now.State.CheckLevel(e)
 }
 
 // based lists the revisions of the objects that the changes touch and refer to.

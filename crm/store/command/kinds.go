@@ -2,8 +2,10 @@ package command
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/cib"
 )
 
 // Feature levels. A cluster runs at the lowest level of its members until all of them can run a higher one; then its
@@ -69,7 +71,7 @@ var Kinds = []KindInfo{
 		apply: func(n *State, e *Entry, out *Outcome) error { return n.config(e, out) },
 		audit: auditConfig},
 	{Kind: KindNodes, Level: Level1, Name: "nodes", Overtakes: true,
-		body:  func(e *Entry) bool { return e.Nodes != nil },
+		body: func(e *Entry) bool { return e.Nodes != nil },
 		apply: func(n *State, e *Entry, out *Outcome) error {
 			reports := n.firstReports(e.Nodes.Facts)
 			if err := n.nodes(e.Nodes.Facts, e.Time, out); err != nil || len(reports) == 0 {
@@ -298,5 +300,38 @@ func (s *State) CheckLevel(e *Entry) error {
 	if field, level := entryFields().newest(e); level > s.Feature {
 		return &LevelError{What: field, Needs: level, Level: s.Feature}
 	}
+	if e.Config != nil && s.Feature < Level2 {
+		return s.checkReferenceKinds(e.Config.Changes)
+	}
 	return nil
+}
+
+// level1References are the kinds of references to secrets that the first release resolves.
+var level1References = []string{"file", "credential", "env", "exec", "store"}
+
+// checkReferenceKinds refuses references that a node of the first release cannot resolve: its probe would fail, then its
+// stop, and it would be fenced. Those that are configured already pass, so that their resources can still be edited.
+func (s *State) checkReferenceKinds(changes []cib.Change) error {
+	var changed cib.Configuration
+	for i := range changes {
+		switch o := changes[i].Object; {
+		case o == nil:
+		case o.Resource != nil && whole(o.Resource):
+			changed.Resources = append(changed.Resources, o.Resource)
+		case o.Alert != nil:
+			changed.Alerts = append(changed.Alerts, *o.Alert)
+		}
+	}
+	for _, ref := range cib.SecretReferences(&changed) {
+		kind, _, ok := cib.ParseReference(ref)
+		if ok && !slices.Contains(level1References, kind) && !slices.Contains(cib.SecretReferences(&s.Document.Config), ref) {
+			return &LevelError{What: ref, Needs: Level2, Level: s.Feature}
+		}
+	}
+	return nil
+}
+
+// whole reports whether no member below a resource is nil. A client may send one; Apply refuses it later.
+func whole(r *cib.Resource) bool {
+	return r != nil && !slices.ContainsFunc(r.Members, func(m *cib.Resource) bool { return !whole(m) })
 }
