@@ -35,6 +35,8 @@ type upgradeView struct {
 	Level  uint32        `json:"level"`  // of the cluster
 	Newest uint32        `json:"newest"` // that all members can run
 	Nodes  []upgradeNode `json:"nodes"`  // in the order in which to upgrade them
+	// Outdated says that the levels of the nodes may be wrong: the leader runs the first release, which does not record them.
+	Outdated bool `json:"outdated,omitempty"`
 }
 
 func (s *Shell) cmdClusterUpgrade(c *call) error {
@@ -120,6 +122,9 @@ func viewUpgrade(st *command.State, leader string, plan bool) (*upgradeView, err
 		}
 		if v.Newest == 0 || m.Feature < v.Newest {
 			v.Newest = m.Feature
+		}
+		if m.Name == leader && m.Feature < command.Level2 {
+			v.Outdated = true
 		}
 		v.Nodes = append(v.Nodes, n)
 	}
@@ -225,6 +230,9 @@ func (s *Shell) showUpgrade(v *upgradeView, plan bool) {
 	}
 	s.table(rows)
 	switch {
+	case v.Outdated:
+		s.printf("\nThe cluster is at feature level %d. Its leader runs the first release, which does not record the levels of nodes:\n"+
+			"one that you have upgraded shows its new level only when the leader is upgraded, too.\n", v.Level)
 	case v.Newest > v.Level:
 		s.printf("\nThe cluster is at feature level %d, and all nodes can run %d. Its leader raises it when that has been so for an hour; \"crm cluster upgrade finish\" does so now.\n"+
 			"Until then each node can go back to the older version.\n", v.Level, v.Newest)
@@ -251,6 +259,11 @@ func (s *Shell) finishUpgrade(ctx context.Context, cl *client.Client, st *comman
 	}
 	if newest <= st.Feature {
 		return fmt.Errorf("the cluster stays at feature level %d: \"crm cluster upgrade status\" shows which nodes run no newer version", st.Feature)
+	}
+	for _, m := range st.Members {
+		if !m.Removed && !m.Online {
+			return fmt.Errorf("the cluster stays at feature level %d: %s is offline and may come back with the older version; start it, or remove it", st.Feature, m.Name)
+		}
 	}
 	if s.interactive && !s.confirm("After this no node can go back to the older version. Go on?") {
 		return nil
