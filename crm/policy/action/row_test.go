@@ -15,7 +15,7 @@ func probed(t *testing.T) (c *model.Cluster, a, b *model.Resource, up, otherUp *
 	c, a, n1, n2 := cluster()
 	b = &model.Resource{ID: "B", Class: "ocf", Provider: "test", Type: "Dummy", Instance: -1, Managed: true, Unique: true}
 	c.AddResource(b)
-	one, two := ProbeRow(c, a, 2), ProbeRow(c, b, 2)
+	one, two := ProbeRow(c, a), ProbeRow(c, b)
 	if one == nil || two == nil {
 		t.Fatal("a stopped resource without probes gets no row")
 	}
@@ -129,7 +129,7 @@ func TestProbeRow_None(t *testing.T) {
 		"active": func(_ *model.Cluster, r *model.Resource, n *model.Node) { r.Active = append(r.Active, n) },
 		"locked": func(_ *model.Cluster, r *model.Resource, n *model.Node) { r.LockNode = n },
 		"probed": func(c *model.Cluster, r *model.Resource, n *model.Node) { Probe(c, r, n) },
-		"in row": func(c *model.Cluster, r *model.Resource, _ *model.Node) { ProbeRow(c, r, 1) },
+		"in row": func(c *model.Cluster, r *model.Resource, _ *model.Node) { ProbeRow(c, r) },
 		"unplaced": func(c *model.Cluster, r *model.Resource, _ *model.Node) {
 			New(c, r, Key("A", TaskMonitor, 0), TaskMonitor, nil, true)
 		},
@@ -138,7 +138,7 @@ func TestProbeRow_None(t *testing.T) {
 			t.Parallel()
 			c, r, n1, _ := cluster()
 			change(c, r, n1)
-			if ProbeRow(c, r, 2) != nil {
+			if ProbeRow(c, r) != nil {
 				t.Error("the probes of the resource are alike, it is said")
 			}
 		})
