@@ -3,8 +3,11 @@ package daemon
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,8 +73,11 @@ func TestBadDays_AuditCut(t *testing.T) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	if now := head(); now != known {
-		t.Errorf("the cluster knows %+v now, want %+v for good", now, known)
+	// The node may have told of a newer record before it stopped.
+	now := head()
+	named := func(line []byte) bool { return fmt.Sprintf("%x", sha256.Sum256(bytes.TrimSpace(line))) == now.Hash }
+	if now.Seq < known.Seq || !slices.ContainsFunc(lines, named) {
+		t.Errorf("the cluster knows %+v now, want %+v or a later record of the log as it was before the cut", now, known)
 	}
 }
 
