@@ -38,7 +38,8 @@ type exchange struct {
 	tell    func([]api.Event)
 	level2  func() bool // the other nodes know these notices
 
-	wake chan struct{}
+	wake   chan struct{}
+	signed chan struct{} // says that a client has signed on
 
 	mu       sync.Mutex // guards what follows
 	number   uint64
@@ -96,7 +97,7 @@ func (t *takenNumbers) put(number uint64, result exchangeNotice) {
 
 // newExchange numbers its messages from the time on, so that a later process of the node repeats none.
 func newExchange(node string, now time.Time) *exchange {
-	return &exchange{node: node, down: func() []string { return nil }, number: uint64(now.UnixNano()), wake: make(chan struct{}, 1),
+	return &exchange{node: node, down: func() []string { return nil }, number: uint64(now.UnixNano()), wake: make(chan struct{}, 1), signed: make(chan struct{}, 1),
 		sessions: map[*session]bool{}, others: map[string]clientList{}, asked: map[uint64]chan exchangeNotice{}, taken: map[string]*takenNumbers{}}
 }
 
@@ -107,6 +108,10 @@ func (x *exchange) open(c api.Client, index uint64) (messages <-chan api.Message
 	x.mu.Lock()
 	x.sessions[s] = true
 	x.mu.Unlock()
+	select {
+	case x.signed <- struct{}{}:
+	default:
+	}
 	share := func() {
 		select {
 		case x.wake <- struct{}{}:

@@ -41,15 +41,21 @@ type links struct {
 }
 
 func (l *links) Run(ctx context.Context) {
-	round := time.NewTicker(linksTime)
-	defer round.Stop()
 	for {
+		var round <-chan time.Time
+		signed := l.d.exchange.signed
+		if len(l.d.exchange.own()) > 0 { // an idle node is not woken
+			round, signed = time.After(linksTime), nil
+		} else {
+			l.look() // which forgets
+		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-round.C:
-			l.look()
+		case <-signed:
+		case <-round:
 		}
+		l.look()
 	}
 }
 
