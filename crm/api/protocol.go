@@ -119,6 +119,8 @@ type LinkState struct {
 	Up   bool   `json:"up"` // From hears To on it
 	// Latency is how long a packet takes there and back, as From measures it; missing = not known.
 	Latency time.Duration `json:"latency,omitempty"`
+	Loss    float64       `json:"loss,omitempty"` // share of the packets that are lost, 0 to 1
+	State   string        `json:"state"`          // up, degraded (it loses packets or is slow) or dead
 }
 
 // Traced is a message between nodes, in words.

@@ -98,7 +98,7 @@ func (p *past) own() (out []api.LinkState) {
 		for _, x := range list {
 			for _, l := range x.Links {
 				if l.Latency > 0 {
-					out = append(out, api.LinkState{From: p.d.name, To: x.Node, Link: l.Link, Latency: l.Latency})
+					out = append(out, api.LinkState{From: p.d.name, To: x.Node, Link: l.Link, Latency: l.Latency, Loss: l.Loss, State: l.State})
 				}
 			}
 		}

@@ -91,8 +91,10 @@ func newFixture(t *testing.T) *fixture {
 			close(ended)
 			return ended, func() {}, nil
 		},
-		Records:   func(context.Context, uint64) ([]byte, error) { return nil, nil },
-		Latencies: func(context.Context) []api.LinkState { return nil },
+		Records: func(context.Context, uint64) ([]byte, error) { return nil, nil },
+		Latencies: func(context.Context) []api.LinkState {
+			return []api.LinkState{{From: "n1", To: "n2", Link: "lan", Loss: 0.2, State: "degraded"}}
+		},
 		Certify: func(r api.CertificateRequest) (string, command.Access, error) {
 			return "pem", command.Access{ID: "id-of-" + r.Name, Name: r.Name, Key: []byte("key"), Expires: 1 << 33}, nil
 		},

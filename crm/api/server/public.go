@@ -188,17 +188,25 @@ func (s *Server) links(w http.ResponseWriter, r *http.Request, _ acl.Identity) e
 		return err
 	}
 	hears := map[string][]string{}
-	for _, row := range s.cfg.Backend.Local().Matrix {
+	local := s.cfg.Backend.Local()
+	for _, row := range local.Matrix {
 		hears[row.Node] = row.Hears
 	}
 	ask, cancel := context.WithTimeout(r.Context(), latencyTime)
 	defer cancel()
-	measured := s.cfg.Backend.Latencies(ask)
-	latency := func(from, to, link string) time.Duration {
-		if i := slices.IndexFunc(measured, func(l api.LinkState) bool { return l.From == from && l.To == to && l.Link == link }); i >= 0 {
-			return measured[i].Latency
+	measured := map[[3]string]api.LinkState{}
+	for _, l := range s.cfg.Backend.Latencies(ask) {
+		measured[[3]string{l.From, l.To, l.Link}] = l
+	}
+	state := func(from, to, link string) api.LinkState {
+		l := measured[[3]string{from, to, link}]
+		l.From, l.To, l.Link, l.Up = from, to, link, slices.Contains(hears[from], to+"/"+link)
+		if !l.Up {
+			l.State = "dead"
+		} else if l.State != "degraded" {
+			l.State = "up"
 		}
-		return 0
+		return l
 	}
 	list := []api.LinkState{}
 	nodes := st.Document.Config.Nodes
@@ -209,8 +217,10 @@ func (s *Server) links(w http.ResponseWriter, r *http.Request, _ acl.Identity) e
 			}
 			for _, l := range nodes[j].Links {
 				if slices.ContainsFunc(nodes[i].Links, func(x cib.NodeLink) bool { return x.Link == l.Link }) {
-					list = append(list, api.LinkState{From: nodes[i].Name, To: nodes[j].Name, Link: l.Link, Up: slices.Contains(hears[nodes[i].Name], nodes[j].Name+"/"+l.Link),
-						Latency: latency(nodes[i].Name, nodes[j].Name, l.Link)})
+					// Members without a vote send each other no heartbeats.
+					if one := state(nodes[i].Name, nodes[j].Name, l.Link); one.Up || len(local.Voters) == 0 || slices.Contains(local.Voters, one.From) || slices.Contains(local.Voters, one.To) {
+						list = append(list, one)
+					}
 				}
 			}
 		}

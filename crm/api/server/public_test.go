@@ -96,7 +96,7 @@ func TestPublic_Walks(t *testing.T) {
 		return api.Local{Node: "n1", Leader: "n1", Quorate: true, Matrix: []api.Row{{Node: "n1", Hears: []string{"n2/lan"}}}}
 	}
 	for path, want := range map[string]string{
-		api.PathLinks: `[{"from":"n1","to":"n2","link":"lan","up":true},{"from":"n2","to":"n1","link":"lan","up":false}]`,
+		api.PathLinks: `[{"from":"n1","to":"n2","link":"lan","up":true,"loss":0.2,"state":"degraded"},{"from":"n2","to":"n1","link":"lan","up":false,"state":"dead"}]`,
 		api.PathNodes: `"name":"n2","id":"2","state":`, api.PathResources: `[{"id":"web","kind":"primitive","agent":"ocf:heartbeat:Dummy","role":"Stopped"`,
 		api.PathCluster: `"answers":"n1","leader":"n1","quorate":true`, api.PathFailures: `[]`, api.PathOperations: `[]`,
 	} {
