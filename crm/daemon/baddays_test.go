@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -63,6 +64,7 @@ const patience = 60 * time.Second
 
 // machine is one node of a test: its folders and its address.
 type machine struct {
+	program string // "" = this one
 	t       testing.TB
 	paths   Paths
 	address netip.Addr
@@ -144,7 +146,7 @@ func (m *machine) start() *daemonProcess {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	d := &daemonProcess{cmd: exec.Command(self, "--root", m.paths.Root), out: &output{}, done: make(chan error, 1)}
+	d := &daemonProcess{cmd: exec.Command(cmp.Or(m.program, self), "--root", m.paths.Root), out: &output{}, done: make(chan error, 1)}
 	d.cmd.Stdout, d.cmd.Stderr = d.out, d.out
 	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := d.cmd.Start(); err != nil {

@@ -224,8 +224,8 @@ func (f *followers) late(percent int) time.Duration {
 	return f.spread[len(f.spread)*percent/100]
 }
 
-// nodeTime is the processor time that the node process has taken, which the process with the number has started.
-func nodeTime(b *testing.B, runner int) time.Duration {
+// childrenOf lists the processes that a runner has started.
+func childrenOf(b testing.TB, runner int) []string {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", runner)) // each has those that it started
 	must(b, err)
 	children := ""
@@ -234,8 +234,13 @@ func nodeTime(b *testing.B, runner int) time.Duration {
 		must(b, err)
 		children += string(list)
 	}
+	return strings.Fields(children)
+}
+
+// nodeTime is the processor time that the node process has taken, which the process with the number has started.
+func nodeTime(b *testing.B, runner int) time.Duration {
 	out := time.Duration(0)
-	for _, pid := range strings.Fields(children) {
+	for _, pid := range childrenOf(b, runner) {
 		data, err := os.ReadFile("/proc/" + pid + "/stat")
 		must(b, err)
 		_, rest, _ := strings.Cut(string(data), ") ")
