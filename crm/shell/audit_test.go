@@ -129,7 +129,6 @@ func TestAudit_All(t *testing.T) {
 		want []string
 	}{
 		{"audit show --all --resource web", []string{"n2 ", "more web", "no disk", "n1 did not answer", "n3: old"}},
-		{"audit verify --all", []string{"n2         11 records, 1 to 11: each is as it was written"}},
 		{"audit report --all", []string{"uid:0: changes", "web start: no disk"}},
 	} {
 		code, out, msg := c.crm(strings.Fields(test.args)...)
@@ -138,6 +137,16 @@ func TestAudit_All(t *testing.T) {
 				t.Errorf("crm %s: exit %d, %q is missing in:\n%s%s", test.args, code, want, out, msg)
 			}
 		}
+	}
+	if code, out, msg := c.crm("audit", "verify", "--all"); code != 1 || !strings.Contains(out, "n2         11 records, 1 to 11: each is as it was written") ||
+		!strings.Contains(msg, "neither the audit log of n1") {
+		t.Errorf("a log that was not checked: exit %d, %s%s", code, out, msg)
+	}
+	c.audits = func(audit.Query) ([]audit.Answer, error) {
+		return []audit.Answer{{Node: "n1", Report: &audit.Report{}}, {Node: "n2", Keeper: "n1", Report: &audit.Report{}}}, nil
+	}
+	if code, out, msg := c.crm("audit", "verify", "--all"); code != 0 {
+		t.Errorf("all logs were checked: exit %d, %s%s", code, out, msg)
 	}
 	c.audits = func(audit.Query) ([]audit.Answer, error) { return []audit.Answer{{Node: "n1", Bad: "record 2"}}, nil }
 	if code, out, _ := c.crm("audit", "verify", "--all"); code != 1 || !strings.Contains(out, "CHANGED OR DAMAGED: record 2") {

@@ -139,5 +139,18 @@ func (s *Shell) verifyAll(c *call, q *auditQuery) error {
 	if len(bad) > 0 {
 		return hint(fmt.Errorf("the audit logs of these nodes were changed or are damaged: %s", strings.Join(bad, ", ")), "keep the folders as they are, and compare them with what was sent elsewhere")
 	}
+	st, err := s.liveState(c.ctx)
+	if err != nil {
+		return err
+	}
+	var unchecked []string
+	for _, m := range st.Members {
+		if !m.Removed && !slices.ContainsFunc(list, func(a audit.Answer) bool { return a.Node == m.Name && a.Report != nil }) {
+			unchecked = append(unchecked, m.Name)
+		}
+	}
+	if len(unchecked) > 0 {
+		return fmt.Errorf("neither the audit log of %s nor a copy of it could be checked: run \"crm audit verify\" there", strings.Join(unchecked, ", "))
+	}
 	return nil
 }

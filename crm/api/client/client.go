@@ -458,6 +458,9 @@ func refused(res *response, data []byte) error {
 	e := &Error{Status: res.status}
 	if json.Unmarshal(data, &e.Reply) != nil || e.Reply.Message == "" {
 		e.Reply.Message = fmt.Sprintf("the daemon answered %s", res.reason)
+		if res.status == 404 { // later ones say what they do not know
+			e.Reply.Hint = "it is of an earlier release, which does not know this request: upgrade and restart it"
+		}
 	}
 	return e
 }
