@@ -135,7 +135,10 @@ func (v *views) feed(ctx context.Context) {
 			v.next = make(chan struct{})
 		}
 		v.mu.Unlock()
-		pause(ctx, restAfter(time.Since(began)))
+		long := restAfter(time.Since(began))
+		if pause(ctx, leastPause); len(wake) > 0 { // a burst; a change that comes alone is shown at once
+			pause(ctx, long-leastPause)
+		}
 		select {
 		case <-ctx.Done():
 			return
