@@ -171,6 +171,7 @@ func (f *followers) follow(b *testing.B, socket, query string, timed bool) {
 	must(b, err)
 	f.group.Go(func() {
 		mark := []byte("event: ticket")
+		newest := uint64(0)
 		buf, kept := make([]byte, 64<<10), 0
 		for {
 			n, err := c.Read(buf[kept:])
@@ -180,24 +181,26 @@ func (f *followers) follow(b *testing.B, socket, query string, timed bool) {
 			n += kept
 			f.delivered.Add(int64(bytes.Count(buf[:n], mark)))
 			if timed {
-				f.saw(buf[:n], time.Now())
+				newest = f.saw(buf[:n], newest, time.Now())
 			}
 			kept = copy(buf, buf[max(0, n-len(mark)+1):n]) // a mark may stand in two reads
 		}
 	})
 }
 
-func (f *followers) saw(text []byte, now time.Time) {
+// saw notes the entries that end in a text, and returns the newest. The text begins with the end of the one before, which may hold an id again.
+func (f *followers) saw(text []byte, newest uint64, now time.Time) uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for {
 		at := bytes.Index(text, []byte("\nid: "))
 		if at < 0 {
-			return
+			return newest
 		}
 		text = text[at+5:]
-		line, _, _ := bytes.Cut(text, []byte("\n"))
-		if id, err := strconv.ParseUint(string(line), 10, 64); err == nil { // the last event of an entry
+		line, _, whole := bytes.Cut(text, []byte("\n"))
+		if id, err := strconv.ParseUint(string(line), 10, 64); err == nil && whole && id > newest { // the last event of an entry
+			newest = id
 			if t, seen := f.first[id]; seen {
 				f.spread = append(f.spread, now.Sub(t))
 			} else {
