@@ -89,7 +89,9 @@ func (c *liveCrowd) found() error {
 		}
 	}
 	file := filepath.Join(c.dir, "lab.toml")
-	if err := os.WriteFile(file, []byte(strings.ReplaceAll(stamped(len(c.nodes), c.n, c.profile.name, scaleInterval, false), "BASE", c.dir)), 0o600); err != nil {
+	// Without probes: those of all resources on all nodes, each saved by all, starve daemons that share one machine.
+	def := strings.NewReplacer("BASE", c.dir, "[cluster]\n", "[cluster]\nenable-startup-probes = false\n").Replace(stamped(len(c.nodes), c.n, c.profile.name, scaleInterval, false))
+	if err := os.WriteFile(file, []byte(def), 0o600); err != nil {
 		return err
 	}
 	if _, err := c.daemons.crm("n1", "apply", "--yes", file); err != nil {
