@@ -34,6 +34,7 @@ const (
 type storedRow struct {
 	row  Row
 	said Instant
+	us   LinkSet // on which its node hears this one
 	// counted says that the row was young enough to belong to the matrix when that was looked at last.
 	counted bool
 }
@@ -50,8 +51,10 @@ type linkState struct {
 type peer struct {
 	id    NodeID
 	voter bool
-	use   LinkSet // links that both have
+	use   LinkSet  // links that both have
+	used  []LinkID // the same, ascending
 	links [MaxLinks]linkState
+	row   *storedRow      // what it says, or is said to; nil = nothing is known
 	cfg   detector.Config // own timing, stretched to what the peer promises
 	// promised is the interval that the peer announced last; 0 = none.
 	promised time.Duration
@@ -112,8 +115,7 @@ type Core struct {
 	start Instant
 	// graceUntil is the end of the time after a pause in which nobody is accused of not hearing this node.
 	graceUntil Instant
-	peers      []*peer // ascending by id
-	rows       map[NodeID]*storedRow
+	peers      []*peer            // ascending by id
 	open       map[NodeID]LinkSet // streams, also to members that are no peers yet
 	own        Row
 	votes      bool    // this node has a vote
@@ -142,6 +144,8 @@ type Core struct {
 	heartbeats  []OutHeartbeat
 	events      []Event
 	rowsScratch []byte
+	arrived     heartbeat // the newest one; the next is read into its lists
+	steady      bool      // all peers but workers are reachable, and in the set that goes on
 }
 
 // Local is what the owner tells of its own node for the heartbeats.
@@ -160,7 +164,7 @@ func New(cfg Config, now Instant) (*Core, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	c := &Core{start: now, now: now, rows: map[NodeID]*storedRow{}, open: map[NodeID]LinkSet{}, goodbyes: -1, nextBeat: now, bestSince: now}
+	c := &Core{start: now, now: now, open: map[NodeID]LinkSet{}, goodbyes: -1, nextBeat: now, bestSince: now}
 	c.adopt(cfg.normal())
 	c.finish()
 	return c, nil
@@ -214,15 +218,10 @@ func (c *Core) adopt(cfg Config) {
 				p.links[l] = linkState{link: link.New(p.cfg, c.now), seq: p.links[l].seq}
 			}
 		}
-		p.use = use
+		p.use, p.used = use, use.IDs()
 		peers = append(peers, p)
 	}
 	c.peers = peers
-	for id := range c.rows {
-		if c.peer(id) == nil {
-			delete(c.rows, id)
-		}
-	}
 	for _, p := range c.peers {
 		c.retime(p, p.promised)
 	}
@@ -232,6 +231,12 @@ func (c *Core) adopt(cfg Config) {
 }
 
 func (c *Core) peer(id NodeID) *peer {
+	// Nodes are numbered from 1 without gaps until one is removed, and this node is not among its peers.
+	for _, i := range [...]int{int(id) - 1, int(id) - 2} {
+		if i >= 0 && i < len(c.peers) && c.peers[i].id == id {
+			return c.peers[i]
+		}
+	}
 	i, ok := slices.BinarySearchFunc(c.peers, id, func(p *peer, id NodeID) int { return int(p.id) - int(id) })
 	if !ok {
 		return nil
@@ -252,7 +257,7 @@ func (c *Core) retime(p *peer, promised time.Duration) {
 		return
 	}
 	p.cfg = cfg
-	for _, l := range p.use.IDs() {
+	for _, l := range p.used {
 		p.links[l].link.SetConfig(cfg, c.now)
 	}
 }
@@ -299,7 +304,7 @@ func (c *Core) advance(now Instant) {
 		c.emit(SelfPaused{For: late})
 	}
 	for _, p := range c.peers {
-		for _, l := range p.use.IDs() {
+		for _, l := range p.used {
 			p.links[l].link.Excuse(c.now, late)
 		}
 		// All waiting begins again: the reasons for it may be in the sockets.
@@ -314,7 +319,7 @@ func (c *Core) advance(now Instant) {
 func (c *Core) Tick(now Instant) {
 	c.advance(now)
 	for _, p := range c.peers {
-		for _, l := range p.use.IDs() {
+		for _, l := range p.used {
 			p.links[l].link.Tick(c.now)
 		}
 	}
@@ -323,14 +328,13 @@ func (c *Core) Tick(now Instant) {
 
 // SetLocal tells what the heartbeats say about this node.
 func (c *Core) SetLocal(l Local, now Instant) {
+	if c.local.Applied = l.Applied; l == c.local {
+		return // the index waits for the next heartbeat
+	}
 	c.advance(now)
-	if l.Leader != c.local.Leader {
-		c.dirty = true
-	}
-	if l.Leader != c.local.Leader || l.Quorate != c.local.Quorate || l.Stalled != c.local.Stalled {
-		c.hurry()
-	}
+	c.dirty = c.dirty || l.Leader != c.local.Leader
 	c.local = l
+	c.hurry()
 	c.finish()
 }
 
@@ -383,9 +387,10 @@ func (c *Core) finish() {
 		c.goodbyes, c.gone = 0, true
 	}
 	// Everything else that waits is at least two intervals long, and is looked at with each heartbeat.
-	c.wake = c.nextBeat
+	c.wake, c.steady = c.nextBeat, !c.shownOut
 	for _, p := range c.peers {
 		c.wake = min(c.wake, c.deadline(p))
+		c.steady = c.steady && (c.worker(p) || p.state == Reachable && !p.oneWay && !p.apart)
 	}
 	c.expect()
 }

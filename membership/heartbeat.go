@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/membership/detector"
@@ -95,6 +96,9 @@ func (h *heartbeat) appendHead(b []byte) []byte {
 // maxHead is the largest size of what appendHead appends, with the number of rows.
 const maxHead = 2 + 8 + 4*10 + 3 + 3 + 10 + 1 + MaxBoot + 1
 
+// usualHead is what the same takes most of the time, without the boot mark.
+const usualHead = 36
+
 // maxRow is the largest size of a row: every member is heard on all links and has no stream.
 const maxRow = 3 + 3 + 1 + (MaxMesh-1)*(3+1) + 1 + (MaxMesh-1)*3
 
@@ -148,6 +152,11 @@ func (r *reader) byte(what string) byte {
 
 // uint reads a varint of at most limit.
 func (r *reader) uint(what string, limit uint64) uint64 {
+	if len(r.b) > 0 && uint64(r.b[0]) <= min(limit, 0x7f) { // most have one byte; after an error there is none
+		v := r.b[0]
+		r.b = r.b[1:]
+		return uint64(v)
+	}
 	if r.err != nil {
 		return 0
 	}
@@ -182,15 +191,21 @@ func (r *reader) nodes(what string, f func(NodeID)) {
 
 // decodeHeartbeat reads the payload of a heartbeat.
 func decodeHeartbeat(b []byte) (*heartbeat, error) {
+	h := &heartbeat{}
+	return h, h.decode(b)
+}
+
+// decode is the same without allocations: it writes over the lists that h has, and keeps its boot mark if that is the same.
+func (h *heartbeat) decode(b []byte) error {
 	if len(b) > MaxHeartbeat {
-		return nil, fmt.Errorf("%w: it has %d bytes, at most %d are possible", ErrHeartbeat, len(b), MaxHeartbeat)
+		return fmt.Errorf("%w: it has %d bytes, at most %d are possible", ErrHeartbeat, len(b), MaxHeartbeat)
 	}
 	r := &reader{b: b}
 	version := r.byte("its version")
 	if r.err == nil && version != heartbeatVersion && version != heartbeatRuns {
-		return nil, fmt.Errorf("%w: its version is %d, this program knows %d and %d", ErrHeartbeat, version, heartbeatVersion, heartbeatRuns)
+		return fmt.Errorf("%w: its version is %d, this program knows %d and %d", ErrHeartbeat, version, heartbeatVersion, heartbeatRuns)
 	}
-	h := &heartbeat{flags: r.byte("its flags")}
+	*h = heartbeat{flags: r.byte("its flags"), boot: h.boot, rows: h.rows[:0]}
 	if r.err == nil && len(r.b) < 8 {
 		r.fail("it ends in the incarnation")
 	}
@@ -213,12 +228,16 @@ func decodeHeartbeat(b []byte) (*heartbeat, error) {
 		r.fail("it ends in the boot mark")
 	}
 	if r.err == nil {
-		h.boot = string(r.b[:n])
+		if h.boot != string(r.b[:n]) {
+			h.boot = string(r.b[:n])
+		}
 		r.b = r.b[n:]
 	}
 	rows := r.uint("the number of rows", MaxMembers)
 	for i := uint64(0); i < rows && r.err == nil; i++ {
-		var w wireRow
+		h.rows = slices.Grow(h.rows, 1)[:i+1]
+		w := &h.rows[i]
+		w.row.Heard, w.row.NoStream, w.from, w.to = w.row.Heard[:0], w.row.NoStream[:0], 0, 0
 		w.row.Node = NodeID(r.uint("the node of a row", 1<<16-1))
 		w.age = time.Duration(r.uint("the age of a row", uint64(maxAge/time.Millisecond))) * time.Millisecond
 		if r.err == nil && w.row.Node == 0 {
@@ -227,14 +246,13 @@ func decodeHeartbeat(b []byte) (*heartbeat, error) {
 		if version == heartbeatRuns {
 			w.from = NodeID(r.uint("the first node of a row", 1<<16-1))
 			w.to = NodeID(r.uint("the last node of a row", 1<<16-1))
-			w.row.Heard = r.runs()
+			w.row.Heard = r.runs(w.row.Heard)
 		} else {
 			r.nodes("peers heard", func(id NodeID) {
 				w.row.Heard = append(w.row.Heard, Heard{Node: id, Links: LinkSet(r.byte("the links of a peer"))})
 			})
 		}
 		r.nodes("peers without stream", func(id NodeID) { w.row.NoStream = append(w.row.NoStream, id) })
-		h.rows = append(h.rows, w)
 	}
 	if r.err == nil && len(r.b) > 0 {
 		r.fail("%d bytes follow its end", len(r.b))
@@ -251,8 +269,5 @@ func decodeHeartbeat(b []byte) (*heartbeat, error) {
 	if r.err == nil && len(h.rows) == 0 {
 		r.fail("it has no row of its sender")
 	}
-	if r.err != nil {
-		return nil, r.err
-	}
-	return h, nil
+	return r.err
 }

@@ -13,7 +13,7 @@ func (c *Core) Matrix() Matrix {
 		if p.flags&flagGoodbye != 0 {
 			continue
 		}
-		if s := c.rows[p.id]; s != nil && c.counts(p, s) {
+		if s := p.row; s != nil && c.counts(p, s) {
 			m = append(m, s.row)
 		}
 	}
@@ -27,7 +27,7 @@ func (c *Core) decide() {
 		if c.worker(p) {
 			continue
 		}
-		if s := c.rows[p.id]; s != nil && s.counted != c.counts(p, s) {
+		if s := p.row; s != nil && s.counted != c.counts(p, s) {
 			s.counted = !s.counted
 			c.dirty = true
 		}

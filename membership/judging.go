@@ -9,11 +9,9 @@ import (
 // deadline is when silence of a peer matters next.
 func (c *Core) deadline(p *peer) Instant {
 	at := Instant(1<<63 - 1)
-	for l := LinkID(0); l < MaxLinks; l++ {
-		if p.use.Has(l) {
-			if d, ok := p.links[l].link.Deadline(c.now); ok {
-				at = min(at, d)
-			}
+	for _, l := range p.used {
+		if d, ok := p.links[l].link.Deadline(c.now); ok {
+			at = min(at, d)
 		}
 	}
 	return at
@@ -29,8 +27,8 @@ func (c *Core) expect() {
 
 // watch keeps the conditions of a peer that must last for a while, and tells alarms.
 func (c *Core) watch(p *peer) {
-	heard := c.heard(p)
-	both := heard & c.hearsUs(p)
+	heard, back := c.heard(p), c.hearsUs(p)
+	both := heard & back
 	switch {
 	case both != 0:
 		p.twoWay, p.oneWay = true, false
@@ -57,16 +55,13 @@ func (c *Core) watch(p *peer) {
 		p.reset = false
 	}
 	if p.flags&flagGoodbye == 0 && !c.gone {
-		for l := LinkID(0); l < MaxLinks; l++ {
-			if !p.use.Has(l) {
-				continue
-			}
+		for _, l := range p.used {
 			if a, ok := p.links[l].link.Alarm(c.now); ok {
 				c.emit(LinkChanged{Node: p.id, Link: l, Alarm: a})
 			}
 		}
 	}
-	c.reroute(p)
+	c.reroute(p, back)
 }
 
 // listen tells when heartbeats do not go both ways although a stream is open.
@@ -83,12 +78,12 @@ func (c *Core) listen(p *peer, both bool) {
 	}
 }
 
-func (c *Core) reroute(p *peer) {
-	back := c.hearsUs(p)
+// reroute chooses the link to a peer among those on which it hears this node.
+func (c *Core) reroute(p *peer, back LinkSet) {
 	var cands [MaxLinks]link.Candidate
 	n := 0
-	for l := LinkID(0); l < MaxLinks; l++ {
-		if p.use.Has(l) && back.Has(l) {
+	for _, l := range p.used {
+		if back.Has(l) {
 			lk := &p.links[l].link
 			cands[n] = link.Candidate{ID: l, State: lk.State(), Quality: lk.Quality(), Avoided: lk.Avoided(c.now), Rank: c.cfg.Ranks[l]}
 			n++
@@ -204,8 +199,8 @@ func (c *Core) judge(p *peer) (State, Cause) {
 
 // overdue reports whether heartbeats of the peer are late on all links on which it is heard.
 func (c *Core) overdue(p *peer) bool {
-	for l := LinkID(0); l < MaxLinks; l++ {
-		if p.use.Has(l) && p.links[l].link.State().Alive() && !p.links[l].link.Overdue(c.now) {
+	for _, l := range p.used {
+		if p.links[l].link.State().Alive() && !p.links[l].link.Overdue(c.now) {
 			return false
 		}
 	}
@@ -217,7 +212,7 @@ func (c *Core) heardElsewhere(p *peer) bool {
 		if q == p || c.worker(q) || q.flags&flagGoodbye != 0 || c.heard(q) == 0 {
 			continue
 		}
-		s := c.rows[q.id]
+		s := q.row
 		if s != nil && c.now.Sub(s.said) <= witnessBeats*q.cfg.Interval && s.row.HearsOn(p.id) != 0 {
 			return true
 		}

@@ -65,8 +65,9 @@ func (c *Core) ReceiveHeartbeat(from NodeID, l LinkID, payload []byte, now Insta
 	if !p.use.Has(l) {
 		return fmt.Errorf("%w: from node %d on link %d, which is not used between it and this node", ErrHeartbeat, from, l)
 	}
-	h, err := decodeHeartbeat(payload)
-	if err != nil {
+	h := &c.arrived
+	h.boot = p.boot
+	if err := h.decode(payload); err != nil {
 		return fmt.Errorf("node %d on link %d: %w", from, l, err)
 	}
 	if h.rows[0].row.Node != from {
@@ -103,9 +104,10 @@ func (c *Core) ReceiveHeartbeat(from NodeID, l LinkID, payload []byte, now Insta
 			c.changes++
 		}
 		p.sent, p.flags, p.leader, p.applied, p.boot, p.back = h.sent, h.flags, h.leader, h.applied, h.boot, false
-		c.store(c.whole(&h.rows[0]), c.now)
+		c.store(p, h.rows[0].whole(p.row), c.now)
 	}
-	for _, w := range h.rows[1:] {
+	for i := 1; i < len(h.rows); i++ {
+		w := &h.rows[i]
 		id := w.row.Node
 		q := c.peer(id)
 		if q == nil || id == from || c.heard(q) != 0 {
@@ -113,8 +115,8 @@ func (c *Core) ReceiveHeartbeat(from NodeID, l LinkID, payload []byte, now Insta
 		}
 		// Ages are cut to milliseconds on the way.
 		said := c.now.Add(-w.age - time.Millisecond)
-		if s := c.rows[id]; s == nil || said.After(s.said) {
-			c.store(w.row, said)
+		if s := q.row; s == nil || said.After(s.said) {
+			c.store(q, w.row, said)
 		}
 	}
 	if !wasAlive {
@@ -154,7 +156,7 @@ func (c *Core) restarted(p *peer, inc Incarnation) {
 		if len(p.old) > oldIncarnations {
 			p.old = slices.Delete(p.old, 0, 1)
 		}
-		for _, l := range p.use.IDs() {
+		for _, l := range p.used {
 			p.links[l].link.Restart(c.now)
 			p.links[l].echoOK = false
 		}
@@ -163,31 +165,28 @@ func (c *Core) restarted(p *peer, inc Incarnation) {
 	p.sent, p.flags, p.leader, p.applied, p.boot, p.back = 0, 0, 0, 0, "", false
 	p.twoWay, p.oneWay, p.reset, p.noStream, p.noPart = false, false, false, false, false
 	p.noStreamAt = c.now
-	delete(c.rows, p.id)
+	p.row = nil
 	c.dirty = true
 	c.hurry()
 }
 
-// store keeps a row. Peers that are no members are left out of it when the matrix is read.
-func (c *Core) store(r Row, said Instant) {
-	s := c.rows[r.Node]
-	if c.worker(c.peer(r.Node)) {
-		// What a worker says matters for the connection with it alone, and that is in the rows of the voters.
-		c.rows[r.Node] = &storedRow{row: r, said: said}
-		return
-	}
+// store keeps a copy of a peer's row. Peers that are no members are left out of it when the matrix is read.
+func (c *Core) store(p *peer, r Row, said Instant) {
+	s := p.row
 	if s == nil || !slices.Equal(s.row.Heard, r.Heard) || !slices.Equal(s.row.NoStream, r.NoStream) {
-		c.dirty = true
+		r.Heard, r.NoStream = append([]Heard(nil), r.Heard...), append([]NodeID(nil), r.NoStream...)
+		p.row = &storedRow{row: r, us: r.HearsOn(c.cfg.Self), counted: s != nil && s.counted}
+		// What a worker says matters for the connection with it alone, and that is in the rows of the voters.
+		c.dirty = c.dirty || !c.worker(p)
 	}
-	counted := s != nil && s.counted
-	c.rows[r.Node] = &storedRow{row: r, said: said, counted: counted}
+	p.row.said = said
 }
 
 // heard returns the links on which the peer is heard.
 func (c *Core) heard(p *peer) LinkSet {
 	var s LinkSet
-	for l := LinkID(0); l < MaxLinks; l++ {
-		if p.use.Has(l) && p.links[l].link.State().Alive() {
+	for _, l := range p.used {
+		if p.links[l].link.State().Alive() {
 			s = s.With(l)
 		}
 	}
@@ -196,17 +195,17 @@ func (c *Core) heard(p *peer) LinkSet {
 
 // hearsUs returns the links on which the peer said that it hears this node.
 func (c *Core) hearsUs(p *peer) LinkSet {
-	s := c.rows[p.id]
+	s := p.row
 	if s == nil || !c.counts(p, s) {
 		return 0
 	}
-	return s.row.HearsOn(c.cfg.Self)
+	return s.us
 }
 
-// received is the last step after a heartbeat. That of a worker changes nothing but what is known of it, which most
-// of the time is nothing: so what it costs does not depend on the number of members.
+// received is the last step after a heartbeat. That of a worker changes nothing but what is known of it, nor does that of another peer while all
+// are well and it says the same as before. So what a heartbeat costs does not depend on the number of members.
 func (c *Core) received(p *peer) {
-	if !c.worker(p) || c.dirty || !c.now.Before(c.nextBeat) || !c.now.Before(c.wake) {
+	if p == nil || !c.steady && !c.worker(p) || c.dirty || !c.now.Before(c.nextBeat) || !c.now.Before(c.wake) {
 		c.finish()
 		return
 	}

@@ -44,11 +44,16 @@ func (c *Core) beat() {
 	var rows []byte
 	var few []Heard
 	if c.cfg.Star && c.votes {
-		few, rows = c.few(), c.appendRuns()
+		few, rows = c.few(make([]Heard, 0, maxStarVoters)), c.appendRuns()
 	} else {
 		rows = c.appendRows()
 	}
-	c.heartbeats = c.heartbeats[:0:0] // what was not taken is overtaken
+	count := 0
+	for _, p := range c.peers {
+		count += len(p.used)
+	}
+	c.heartbeats = make([]OutHeartbeat, 0, count)                            // what was not taken is overtaken
+	all := make([]byte, 0, count*(usualHead+len(h.boot)+min(len(rows), 64))) // one allocation for most payloads
 	for _, p := range c.peers {
 		rows, version := rows, heartbeatVersion
 		switch {
@@ -57,10 +62,7 @@ func (c *Core) beat() {
 		case c.cfg.Star && c.votes:
 			version = heartbeatRuns
 		}
-		for l := LinkID(0); l < MaxLinks; l++ {
-			if !p.use.Has(l) {
-				continue
-			}
+		for _, l := range p.used {
 			ls := &p.links[l]
 			ls.seq++
 			h.seq = ls.seq
@@ -69,8 +71,9 @@ func (c *Core) beat() {
 				h.flags |= flagEcho
 				h.echo, h.held = ls.echo, uint64(c.now.Sub(ls.echoAt)/time.Microsecond)
 			}
-			b := make([]byte, 0, maxHead+len(rows))
-			b = append(h.appendHead(b), rows...)
+			from := len(all)
+			all = append(h.appendHead(all), rows...)
+			b := all[from:len(all):len(all)]
 			b[0] = version
 			h.flags = flags
 			c.heartbeats = append(c.heartbeats, OutHeartbeat{To: p.id, Link: l, Payload: b})
@@ -98,7 +101,7 @@ func (c *Core) appendRows() []byte {
 	n := 1
 	for i := range c.peers {
 		p := c.peers[(c.rotate+i)%len(c.peers)]
-		s := c.rows[p.id]
+		s := p.row
 		if s == nil || p.flags&flagGoodbye != 0 || c.heard(p) == 0 {
 			continue // only what was heard from the node itself: otherwise rows would go round for ever
 		}

@@ -8,8 +8,8 @@ import (
 
 // This file has what is different when members without a vote, here called workers, exchange heartbeats with voters only.
 
-// few are the voters that this node hears.
-func (c *Core) few() (out []Heard) {
+// few appends the voters that this node hears.
+func (c *Core) few(out []Heard) []Heard {
 	for _, p := range c.peers {
 		if s := c.heard(p); p.voter && s != 0 {
 			out = append(out, Heard{p.id, s})
@@ -23,7 +23,7 @@ func (c *Core) rowFor(few []Heard, p *peer) []byte {
 	r := Row{Node: c.cfg.Self, Heard: few}
 	if heard := c.heard(p); heard != 0 {
 		at, _ := slices.BinarySearchFunc(few, p.id, func(h Heard, id NodeID) int { return int(h.Node) - int(id) })
-		r.Heard = make([]Heard, 0, len(few)+1)
+		r.Heard = make([]Heard, 0, maxStarVoters+1)
 		r.Heard = append(append(append(r.Heard, few[:at]...), Heard{p.id, heard}), few[at:]...)
 	}
 	if p.noStream || p.noPart {
@@ -40,12 +40,12 @@ const maxStreamless = 64
 // told in parts, one with each heartbeat.
 func (c *Core) appendRuns() []byte {
 	room := MaxHeartbeat - maxHead
-	b, next := appendRunRow([]byte{1}, &c.own, 0, c.part, room)
+	b, next := appendRunRow(append(make([]byte, 0, 64), 1), &c.own, 0, c.part, room)
 	c.part = next
 	n := 1
 	for i := range c.peers {
 		p := c.peers[(c.rotate+i)%len(c.peers)]
-		s := c.rows[p.id]
+		s := p.row
 		if !p.voter || s == nil || p.flags&flagGoodbye != 0 || c.heard(p) == 0 {
 			continue // see appendRows
 		}
@@ -73,7 +73,7 @@ func appendRunRow(b []byte, r *Row, ageMS uint64, start, room int) ([]byte, int)
 	none := r.NoStream[:min(len(r.NoStream), maxStreamless)]
 	const longest = 3 + 2 + 1 // of a run
 	left := (room - len(b) - (3 + 3 + 3 + 3 + 2 + 1) - 3*len(none)) / longest
-	var runs []run
+	runs := make([]run, 0, 8)
 	end := len(r.Heard)
 	for i := start; i < len(r.Heard); i++ {
 		h := r.Heard[i]
@@ -115,8 +115,8 @@ func appendRunRow(b []byte, r *Row, ageMS uint64, start, room int) ([]byte, int)
 	return b, next
 }
 
-// runs reads the peers of a row of runs.
-func (r *reader) runs() (out []Heard) {
+// runs reads the peers of a row of runs into an empty list.
+func (r *reader) runs(out []Heard) []Heard {
 	n := r.uint("the number of runs", MaxMembers)
 	last := uint64(0)
 	for range n {
@@ -138,8 +138,7 @@ func (r *reader) runs() (out []Heard) {
 }
 
 // whole joins a part of a row with what is known of the rest.
-func (c *Core) whole(w *wireRow) Row {
-	s := c.rows[w.row.Node]
+func (w *wireRow) whole(s *storedRow) Row {
 	if w.from == 0 && w.to == 0 || s == nil {
 		return w.row
 	}

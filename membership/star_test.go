@@ -104,7 +104,7 @@ func TestRuns_Parts(t *testing.T) {
 			id += rapid.IntRange(1, 3).Draw(t, "step")
 			r.Heard = append(r.Heard, Heard{NodeID(id), LinkSet(rapid.IntRange(1, 3).Draw(t, "links"))})
 		}
-		c := &Core{rows: map[NodeID]*storedRow{7: {row: Row{Node: 7, Heard: []Heard{{1, 1}, {500, 1}, {4000, 1}}}}}}
+		known := &storedRow{row: Row{Node: 7, Heard: []Heard{{1, 1}, {500, 1}, {4000, 1}}}}
 		part := 0
 		for n := 1; ; n++ {
 			h := sample()
@@ -115,7 +115,7 @@ func TestRuns_Parts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.rows[7] = &storedRow{row: c.whole(&got.rows[0])}
+			known.row = got.rows[0].whole(known)
 			if part = next; part == 0 {
 				break
 			}
@@ -123,7 +123,7 @@ func TestRuns_Parts(t *testing.T) {
 				t.Fatal("it does not come to an end")
 			}
 		}
-		if got := c.rows[7].row.Heard; fmt.Sprint(got) != fmt.Sprint(r.Heard) {
+		if got := known.row.Heard; fmt.Sprint(got) != fmt.Sprint(r.Heard) {
 			t.Fatalf("received %v, want %v", got, r.Heard)
 		}
 	})

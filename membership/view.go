@@ -7,16 +7,20 @@ import (
 // View returns what this node sees now. The value shares nothing with the Core.
 func (c *Core) View() View {
 	v := View{Number: c.number, Together: slices.Clone(c.shown[0]), Isolate: slices.Clone(c.shown[1]), Outside: c.shownOut}
+	v.Members = slices.Grow(v.Members, len(c.peers))
+	links := make([]LinkView, 0, 2*len(c.peers))
 	for _, p := range c.peers {
+		from := len(links)
 		n := NodeView{
 			Node: p.id, State: p.state, Cause: p.cause, Since: p.since,
 			Incarnation: p.incarnation, Boot: p.boot,
 			Leaving: p.flags&flagLeaving != 0, Quorate: p.flags&flagQuorate != 0, Leader: p.leader, Applied: p.applied,
 			Losses: p.losses, Stream: p.streams != 0, HearsUs: c.hearsUs(p), Route: p.route, HasRoute: p.hasRoute,
 		}
-		for _, l := range p.use.IDs() {
-			n.Links = append(n.Links, LinkView{Link: l, State: p.links[l].link.State(), Quality: p.links[l].link.Quality(), Heard: p.links[l].link.Heard()})
+		for _, l := range p.used {
+			links = append(links, LinkView{Link: l, State: p.links[l].link.State(), Quality: p.links[l].link.Quality(), Heard: p.links[l].link.Heard()})
 		}
+		n.Links = slices.Clip(links[from:])
 		v.Members = append(v.Members, n)
 	}
 	return v
@@ -28,6 +32,19 @@ func (c *Core) State(id NodeID) State {
 		return p.state
 	}
 	return Unknown
+}
+
+// Incarnation returns the process of a peer that was heard last; 0 = none.
+func (c *Core) Incarnation(id NodeID) Incarnation {
+	if p := c.peer(id); p != nil {
+		return p.incarnation
+	}
+	return 0
+}
+
+// Any reports whether a peer is in the state.
+func (c *Core) Any(s State) bool {
+	return slices.ContainsFunc(c.peers, func(p *peer) bool { return p.state == s })
 }
 
 // Says returns whom the peer follows and whether it believes to have quorum, by its newest heartbeat; a leader

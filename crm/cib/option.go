@@ -239,7 +239,10 @@ func lookup(sets []AttributeSet, name string) (string, bool) {
 			if p.Name != name || p.NoValue {
 				continue
 			}
-			score, _ := ParseScore(sets[i].Score)
+			var score Score
+			if sets[i].Score != "" {
+				score, _ = ParseScore(sets[i].Score)
+			}
 			// Later sets win over earlier ones of the same score.
 			first := sets[i].ID == BootstrapSet
 			if best < 0 || first || sets[best].ID != BootstrapSet && score >= bestScore {

@@ -29,6 +29,9 @@ func (l *Leader) walk(wall time.Time) {
 		return
 	}
 	l.calmAt = 0
+	if !l.fresh && len(l.graph.Synapses)+len(l.tails)+len(l.left)+len(l.deferred) == 0 {
+		return // a cluster at rest
+	}
 	w := walker{l: l, wall: wall, handing: map[string]int{}, unheard: l.unheard(), all: l.fresh || !l.dirty && !l.configured && l.asked == nil}
 	for _, t := range l.tails {
 		w.pass(t.progress, t.transition, t.inFlight, t.kept)

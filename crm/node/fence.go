@@ -36,10 +36,10 @@ type fencer struct {
 	core   *fencing.Core
 	orders map[string]*fenceOrder
 	runs   map[string]fencing.Run
-	said   map[string][]string   // what came of runs, by order
-	kept   map[string][]string   // runs with a result that the runner keeps until the order is settled, by order
-	cut    map[string]bool       // orders of an earlier process that has switched something off for them
-	kinds  map[string]*fenceKind // by type of agent
+	said   map[string][]string // what came of runs, by order
+	kept   map[string][]string // runs with a result that the runner keeps until the order is settled, by order
+	cut    map[string]bool     // orders of an earlier process that has switched something off for them
+	kinds  []*fenceKind
 	asked  uint64
 
 	told    membership.Instant // when it was proposed last which agents unfence
@@ -64,6 +64,7 @@ type fenceOrder struct {
 
 // fenceKind is what is known of a type of fence agents.
 type fenceKind struct {
+	name  string
 	can   fencing.Capabilities
 	known bool
 	tried bool               // a question for the metadata has ended, well or not
@@ -75,7 +76,7 @@ type fenceKind struct {
 func (f *fencer) init(n *Node) {
 	f.n = n
 	f.core = fencing.NewCore(fenceRunPrefix)
-	f.orders, f.runs, f.kinds = map[string]*fenceOrder{}, map[string]fencing.Run{}, map[string]*fenceKind{}
+	f.orders, f.runs = map[string]*fenceOrder{}, map[string]fencing.Run{}
 	f.kept, f.cut, f.said = map[string][]string{}, map[string]bool{}, map[string][]string{}
 }
 
@@ -107,18 +108,28 @@ func (f *fencer) read(s *command.State) {
 	f.devices = verify.UsableFenceDevices(s.Document, f.n.wall)
 }
 
+// kind finds a type of agents; nil = nothing is known of it.
+func (f *fencer) kind(name string) *fenceKind {
+	for _, k := range f.kinds {
+		if k.name == name {
+			return k
+		}
+	}
+	return nil
+}
+
 // learn asks for the metadata of agents of which it is not known yet.
 func (f *fencer) learn() {
 	f.refresh(f.n.con.state)
-	maps.DeleteFunc(f.kinds, func(name string, _ *fenceKind) bool {
-		return !slices.ContainsFunc(f.devices, func(d verify.FenceDevice) bool { return d.Agent.Type == name })
+	f.kinds = slices.DeleteFunc(f.kinds, func(k *fenceKind) bool {
+		return !slices.ContainsFunc(f.devices, func(d verify.FenceDevice) bool { return d.Agent.Type == k.name })
 	})
 	for i := range f.devices {
 		d := &f.devices[i]
-		k := f.kinds[d.Agent.Type]
+		k := f.kind(d.Agent.Type)
 		if k == nil {
-			k = &fenceKind{first: f.n.now}
-			f.kinds[d.Agent.Type] = k
+			k = &fenceKind{name: d.Agent.Type, first: f.n.now}
+			f.kinds = append(f.kinds, k)
 		}
 		if k.run != "" && f.n.now >= k.until {
 			k.run, k.tried, k.until = "", true, f.n.now.Add(metadataPause)
@@ -134,7 +145,7 @@ func (f *fencer) learn() {
 }
 
 // learned takes the metadata of an agent.
-func (f *fencer) learned(name string, k *fenceKind, r agents.Result) {
+func (f *fencer) learned(k *fenceKind, r agents.Result) {
 	k.run, k.tried = "", true
 	var m *agents.Metadata
 	err := fmt.Errorf("%s", r.Describe())
@@ -143,7 +154,7 @@ func (f *fencer) learned(name string, k *fenceKind, r agents.Result) {
 	}
 	if err != nil {
 		k.until = f.n.now.Add(metadataPause)
-		f.n.note(Warn, "metadata of a fence agent cannot be had; it is taken for one with the usual operations", "agent", name, "error", err)
+		f.n.note(Warn, "metadata of a fence agent cannot be had; it is taken for one with the usual operations", "agent", k.name, "error", err)
 		return
 	}
 	k.can, k.known, f.changed = fencing.CapabilitiesOf(m), true, f.n.now
@@ -169,7 +180,7 @@ func (f *fencer) parsed(but func(*verify.FenceDevice) bool) []fencing.Device {
 			continue
 		}
 		can := fencing.Capabilities{Argument: "plug"}
-		if k := f.kinds[d.Agent.Type]; k != nil && k.known {
+		if k := f.kind(d.Agent.Type); k != nil && k.known {
 			can = k.can
 		}
 		device, _ := fencing.ParseDevice(d.ID, d.Params, can) // the shell tells of problems when they are written
@@ -311,8 +322,10 @@ func (f *fencer) tick() {
 		}
 		f.complete()
 	}
-	f.doubts()
-	f.begin()
+	if len(f.orders) > 0 {
+		f.doubts()
+		f.begin()
+	}
 	f.core.Tick(f.n.now)
 	f.output()
 }
@@ -405,9 +418,9 @@ func (f *fencer) finished(r agents.Result) bool {
 	if !isFenceRun(r.ID) {
 		return false
 	}
-	for _, name := range slices.Sorted(maps.Keys(f.kinds)) {
-		if k := f.kinds[name]; k.run == r.ID {
-			f.learned(name, k, r)
+	for _, k := range f.kinds {
+		if k.run == r.ID {
+			f.learned(k, r)
 			f.n.out.Ack = append(f.n.out.Ack, r.ID)
 			f.begin()
 			return true

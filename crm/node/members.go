@@ -17,11 +17,7 @@ import (
 )
 
 // Heartbeat is a datagram of the membership layer to a peer on one link.
-type Heartbeat struct {
-	To      membership.NodeID
-	Link    membership.LinkID
-	Payload []byte
-}
+type Heartbeat = membership.OutHeartbeat
 
 // Known is a member that a node knows of before it has the document.
 type Known struct {
@@ -49,7 +45,6 @@ type members struct {
 	part      part
 	began     membership.Instant
 	bye       bool
-	out       []membership.OutHeartbeat
 
 	lead    replica.Role // the leader heard last, and the process that was elected
 	leadRun membership.Incarnation
@@ -246,8 +241,15 @@ func (m *members) nextTick() membership.Instant {
 // events takes what the core gives: heartbeats to send, and what is worth a line in the log. It reports whether
 // something changed that the other cores should see.
 func (m *members) events() (changed bool) {
+	if !m.core.HasReady() {
+		return false
+	}
 	o := m.core.Ready()
-	m.out = append(m.out, o.Heartbeats...)
+	if out := &m.n.out; out.Heartbeats == nil {
+		out.Heartbeats = o.Heartbeats
+	} else {
+		out.Heartbeats = append(out.Heartbeats, o.Heartbeats...)
+	}
 	for _, e := range o.Events {
 		switch e := e.(type) {
 		case membership.NodeChanged:
@@ -389,6 +391,7 @@ func (m *members) look() []controller.NodeView {
 	out := []controller.NodeView{{Name: m.n.cfg.Name, Reachable: true, Leaving: m.bye,
 		Incarnation: uint64(m.n.cfg.Incarnation), Boot: m.n.cfg.Boot, Feature: m.n.cfg.Feature}}
 	v := m.core.View()
+	out = slices.Grow(out, len(v.Members))
 	for i := range v.Members {
 		p := &v.Members[i]
 		lost := p.State == membership.Lost || p.State == membership.Cut && p.Cause == membership.Stalled || slices.Contains(v.Isolate, p.Node) ||
@@ -486,13 +489,7 @@ func (m *members) leaderGone(role replica.Role) bool {
 	} else if m.n.now >= m.weakAt.Add(2*m.timing.Interval) {
 		return true
 	}
-	var running membership.Incarnation
-	v := m.core.View()
-	for i := range v.Members {
-		if v.Members[i].Node == id {
-			running = v.Members[i].Incarnation
-		}
-	}
+	running := m.core.Incarnation(id)
 	if m.lead.Leader != role.Leader || m.lead.Term != role.Term || m.leadRun == 0 {
 		m.lead, m.leadRun = role, running
 	}
@@ -518,17 +515,6 @@ func (m *members) handOver() bool {
 	}
 	return false
 }
-
-// output moves heartbeats into the node's output.
-func (m *members) output() {
-	m.events()
-	for _, h := range m.out {
-		m.n.out.Heartbeats = append(m.n.out.Heartbeats, Heartbeat(h))
-	}
-	m.out = nil
-}
-
-func (m *members) hasOutput() bool { return len(m.out) > 0 || m.core.HasReady() }
 
 // others are the members that this node exchanges no heartbeats with, since neither has a vote: what is known of them is what the
 // document says.

@@ -375,7 +375,7 @@ func (n *Node) Ready() Output {
 		n.work()
 	}
 	n.executorOutput()
-	n.mem.output()
+	n.mem.events()
 	out := n.out
 	n.out = Output{}
 	if out.Save != nil {
@@ -388,7 +388,7 @@ func (n *Node) Ready() Output {
 func (n *Node) HasReady() bool {
 	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
 		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Routes)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
-		n.mem.hasOutput()
+		n.mem.core.HasReady()
 }
 
 // retryAfter is the time after which a proposal that was dropped is made again. While leadership is handed over

@@ -20,7 +20,7 @@ const (
 
 // strange hands leadership over where it keeps a member from coming back.
 func (m *members) strange() {
-	if m.n.con.role.State != replica.Leader || m.n.now < m.strangeAt.Add(strangeAgain) && m.strangeAt != 0 {
+	if m.n.con.role.State != replica.Leader || !m.core.Any(membership.Cut) || m.n.now < m.strangeAt.Add(strangeAgain) && m.strangeAt != 0 {
 		return
 	}
 	view := m.core.View()

@@ -15,11 +15,10 @@ const unfencingHold = 2 * time.Second
 // unfencers are the types of configured agents that give a node back what they took from it, as their metadata says. What is not
 // known of an agent stays as it was reported.
 func (f *fencer) unfencers() string {
-	reported := strings.Split(command.Unfencing(f.n.con.state, f.n.cfg.Name), ",")
 	var list []string
-	for name, k := range f.kinds {
-		if k.can.Unfences || !k.known && slices.Contains(reported, name) {
-			list = append(list, name)
+	for _, k := range f.kinds {
+		if k.can.Unfences || !k.known && slices.Contains(strings.Split(command.Unfencing(f.n.con.state, f.n.cfg.Name), ","), k.name) {
+			list = append(list, k.name)
 		}
 	}
 	slices.Sort(list)
@@ -49,8 +48,10 @@ func (f *fencer) unclear() membership.Instant {
 			until = max(until, k.first.Add(unfencingHold))
 		}
 	}
-	if text := f.unfencers(); text != "" && text != command.Unfencing(f.n.con.state, f.n.cfg.Name) {
-		until = max(until, f.changed.Add(unfencingHold))
+	if hold := f.changed.Add(unfencingHold); hold > f.n.now {
+		if text := f.unfencers(); text != "" && text != command.Unfencing(f.n.con.state, f.n.cfg.Name) {
+			until = max(until, hold)
+		}
 	}
 	if until <= f.n.now {
 		return 0

@@ -96,11 +96,13 @@ func (c *checker) process(p *process) {
 		p.m.shown = max(p.m.shown, s.Index)
 	}
 	p.fresh = fresh
-	if mem := s.Member(p.m.name); fresh && mem != nil && mem.Incarnation == uint64(p.inc) {
-		p.joined = true
+	if fresh && !p.joined {
+		mem := s.Member(p.m.name)
+		p.joined = mem != nil && mem.Incarnation == uint64(p.inc)
 	}
 	role := p.n.Role()
-	if role.Acting {
+	if role.Acting && role.Term != p.led {
+		p.led = role.Term
 		if other, known := c.acting[role.Term]; known && other != p.m.name {
 			w.violate("I6", "%s and %s both lead term %d", other, p.m.name, role.Term)
 		} else if !known {
@@ -242,8 +244,11 @@ type runID command.ActionID
 
 // splitID takes the id of a run apart; nil = it is none of an action.
 func splitID(id string) *runID {
+	if !strings.HasPrefix(id, "a.") {
+		return nil
+	}
 	parts := strings.Split(id, ".")
-	if parts[0] != "a" || len(parts) != 6 {
+	if len(parts) != 6 {
 		return nil
 	}
 	var r runID

@@ -199,8 +199,8 @@ func (w *world) unhealthy() string {
 			return m.name + " does not see all vote"
 		}
 	}
-	for _, k := range w.cutPaths() {
-		if p := w.net.paths[k]; p.cut+p.mute > 0 {
+	for _, k := range w.allPaths() {
+		if p := w.net.path(k.from, k.to, k.link); p.cut+p.mute > 0 {
 			return "a path is cut"
 		}
 	}

@@ -80,11 +80,11 @@ func (w *world) peace(until time.Duration) {
 func (w *world) heal() {
 	w.tell("all faults end")
 	w.healed = true
-	for _, k := range w.cutPaths() {
-		for w.net.paths[k].cut > 0 {
+	for _, k := range w.allPaths() {
+		for w.net.path(k.from, k.to, k.link).cut > 0 {
 			w.net.block(k.from, k.to, k.link, -1)
 		}
-		w.net.paths[k].loss, w.net.paths[k].mute = 0, 0
+		w.net.path(k.from, k.to, k.link).loss, w.net.path(k.from, k.to, k.link).mute = 0, 0
 	}
 	w.net.loss, w.net.dup, w.net.late, w.net.forget = 0, 0, 0, 0
 	w.net.delay, w.net.jitter = usualDelay, usualJitter
@@ -109,12 +109,12 @@ func (w *world) heal() {
 	w.operator.later(3*time.Second, w.operator.cleanup)
 }
 
-func (w *world) cutPaths() []pathKey {
+func (w *world) allPaths() []pathKey {
 	var out []pathKey
 	for _, a := range w.machines {
 		for _, b := range w.machines {
 			for l := range membership.LinkID(links) {
-				if _, ok := w.net.paths[pathKey{a.id, b.id, l}]; ok {
+				if a != b {
 					out = append(out, pathKey{a.id, b.id, l})
 				}
 			}
@@ -132,7 +132,7 @@ func (w *world) cutFor(d time.Duration, paths []pathKey) {
 	}
 	w.after(d, func() {
 		for _, k := range paths {
-			if w.net.paths[k].cut > 0 {
+			if w.net.path(k.from, k.to, k.link).cut > 0 {
 				w.net.block(k.from, k.to, k.link, -1)
 			}
 		}
@@ -142,7 +142,8 @@ func (w *world) cutFor(d time.Duration, paths []pathKey) {
 }
 
 // both lists the paths between two machines in both directions on all links.
-func both(a, b *machine) (out []pathKey) {
+func both(a, b *machine) []pathKey {
+	out := make([]pathKey, 0, 2*links)
 	for l := range membership.LinkID(links) {
 		out = append(out, pathKey{a.id, b.id, l}, pathKey{b.id, a.id, l})
 	}

@@ -11,14 +11,14 @@ import (
 // keys are what a process has to seal and open datagrams with, as the hub of the daemon keeps them: each new stream brings
 // both of its sides new ones.
 type keys struct {
-	sessions map[membership.NodeID]*datagram.Session
+	sessions []*datagram.Session // by peer
 	met      map[membership.NodeID]membership.Incarnation
 	dials    uint64
 }
 
 // session returns the keys for a peer.
 func (p *process) session(peer membership.NodeID) *datagram.Session {
-	s := p.keys.sessions[peer]
+	s := *slotOf(&p.keys.sessions, peer)
 	if s == nil {
 		var err error
 		if s, err = datagram.NewSession(datagram.Config{Local: p.m.id, Peer: peer}); err != nil {

@@ -61,7 +61,10 @@ func (c *checker) largestCore() (best uint, lives [8]int) {
 		return 0, lives
 	}
 	voters := w.voters()
-	for set := uint(1); set < 1<<len(w.machines); set++ {
+	for set := uint(1)<<len(w.machines) - 1; set > 0; set-- {
+		if bits.OnesCount(set) < bits.OnesCount(best) {
+			continue
+		}
 		votes := 0
 		ok := true
 		for i, m := range w.machines {
@@ -78,7 +81,7 @@ func (c *checker) largestCore() (best uint, lives [8]int) {
 				ok = ok && (set&(1<<j) == 0 || w.net.clear(m, o))
 			}
 		}
-		if ok && 2*votes > len(voters) && bits.OnesCount(set) > bits.OnesCount(best) {
+		if ok && 2*votes > len(voters) {
 			best = set
 		}
 	}

@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/crm/store/raftlog/simdisk"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"
-	"github.com/quorate/quorate/transport/datagram"
 )
 
 // machine is a server: it has a disk, power, services, a runner, and at most one node process.
@@ -89,6 +88,7 @@ type process struct {
 	index  uint64 // of the state seen last
 	seen   executorSeen
 	fresh  bool
+	led    uint64        // the term in which it was seen to act as the leader last
 	joined bool          // it was caught up, and counted as a member
 	alone  time.Duration // since when it looks after itself; 0 = it does not
 }
@@ -195,7 +195,7 @@ func (m *machine) start() {
 	}
 	m.lives++
 	p := &process{m: m, log: log, began: w.now, inc: membership.Incarnation(w.rng.Uint64() | 1), waiting: map[replica.RequestID]request{},
-		keys: keys{sessions: map[membership.NodeID]*datagram.Session{}, met: map[membership.NodeID]membership.Incarnation{}}}
+		keys: keys{met: map[membership.NodeID]membership.Incarnation{}}}
 	p.seen = executorSeen{map[runID]bool{}, map[string]uint64{}}
 	settings := w.cfg.Replica
 	settings.Doubted = log.Doubted()
@@ -378,11 +378,10 @@ func (p *process) tick(at time.Duration) {
 	} else {
 		p.wakes, p.wakeAt = 0, w.now
 	}
-	p.input(func() {
-		if p.n.NextTick() <= p.now() {
-			p.n.Tick(p.now(), p.wall())
-		}
-	})
+	if p.n.NextTick() <= p.now() {
+		p.n.Tick(p.now(), p.wall())
+	}
+	p.pump()
 }
 
 // raft gives a raft message to the node.

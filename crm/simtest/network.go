@@ -1,12 +1,10 @@
 package simtest
 
 import (
-	"bytes"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/transport/datagram"
@@ -30,9 +28,11 @@ const (
 
 // network carries datagrams and streams between machines. Faults are kept by direction and link.
 type network struct {
-	w     *world
-	paths map[pathKey]*path
-	pairs map[pairKey]*pair
+	w      *world
+	paths  [][]*[links]path         // by sender and receiver
+	spare  []*packet                // that have arrived
+	sealed [datagram.MaxPacket]byte // the datagram that is being sent
+	pairs  map[pairKey]*pair
 	// Of the whole network.
 	delay, jitter   time.Duration
 	loss, dup, late int // percent of datagrams; late ones take up to lateBy more
@@ -66,13 +66,19 @@ type pair struct {
 }
 
 func (n *network) path(from, to membership.NodeID, l membership.LinkID) *path {
-	k := pathKey{from, to, l}
-	p := n.paths[k]
-	if p == nil {
-		p = &path{}
-		n.paths[k] = p
+	p := slotOf(slotOf(&n.paths, from), to)
+	if *p == nil {
+		*p = new([links]path)
 	}
-	return p
+	return &(*p)[l]
+}
+
+// slotOf is the place of a node in a list, which grows as needed. Maps would take a tenth of a run's time.
+func slotOf[T any](list *[]T, id membership.NodeID) *T {
+	for len(*list) <= int(id) {
+		*list = append(*list, *new(T))
+	}
+	return &(*list)[id]
 }
 
 func (n *network) pair(a, b membership.NodeID, l membership.LinkID) *pair {
@@ -120,53 +126,6 @@ func (n *network) block(from, to membership.NodeID, l membership.LinkID, by int)
 	n.path(from, to, l).cut += by
 	n.w.checks.liveness()
 	n.watch(from, to, l)
-}
-
-// datagram sends a heartbeat.
-func (n *network) datagram(from *process, h node.Heartbeat) {
-	w := n.w
-	p := n.path(from.m.id, h.To, h.Link)
-	to := w.machine(h.To)
-	if to == nil || p.cut > 0 || p.mute > 0 || w.chance(n.loss+p.loss) {
-		return
-	}
-	s := from.session(h.To)
-	packet, err := s.Seal(nil, h.Link, h.Payload, from.now())
-	if err != nil {
-		return // no stream has brought keys yet
-	}
-	n.packet(from, to, h.Link, packet)
-	if packet, ok := s.Confirm(nil, h.Link, from.now()); ok {
-		n.packet(from, to, h.Link, packet)
-	}
-}
-
-// packet carries a sealed datagram.
-func (n *network) packet(from *process, to *machine, link membership.LinkID, packet []byte) {
-	w := n.w
-	copies := 1
-	if w.chance(n.dup) {
-		copies = 2
-	}
-	for range copies {
-		d := n.delay
-		if n.jitter > 0 {
-			d += w.between(0, n.jitter)
-		}
-		if w.chance(n.late) {
-			d += w.between(0, n.lateBy)
-		}
-		src := from.m.id
-		w.after(d, func() {
-			if pr := to.proc; pr != nil && n.open(src, to.id, link) {
-				pr.input(func() {
-					if payload, r := pr.session(src).Open(bytes.Clone(packet), link, pr.now()); r == datagram.Accepted {
-						_ = pr.n.HeartbeatReceived(pr.now(), pr.wall(), src, link, payload)
-					}
-				})
-			}
-		})
-	}
 }
 
 // raft sends a message on a stream; false when there is none.

@@ -98,7 +98,7 @@ var linkNames = [links]string{"lan", "san"}
 // Run makes one run.
 func Run(cfg Config) *Report {
 	w := &world{cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0x51)), hash: fnvOffset, hits: map[string]int{}}
-	w.net = network{w: w, paths: map[pathKey]*path{}, pairs: map[pairKey]*pair{}, delay: usualDelay, jitter: usualJitter}
+	w.net = network{w: w, pairs: map[pairKey]*pair{}, delay: usualDelay, jitter: usualJitter}
 	w.power = powerSwitch{w: w, kind: fenceKind(w.rng.IntN(int(fenceKinds)))}
 	if cfg.kind != 0 {
 		w.power.kind = cfg.kind

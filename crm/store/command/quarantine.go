@@ -103,14 +103,14 @@ func (s *State) Resume(node string) (list []Attribute) {
 // Release lists the changes that take back the nodes whose quarantine is over: its time has passed, an administrator has ended it, or there is no other
 // node left for the services.
 func (s *State) Release(now time.Time) (list []Attribute) {
-	length, err := cib.ParseInterval(cib.EffectiveProperty(s.Document, "node-quarantine"))
-	if err != nil {
-		length = 0
-	}
 	for i := range s.Document.Status.Nodes {
 		st := &s.Document.Status.Nodes[i]
 		if _, marked := cib.Value(st.Attributes, quarantineAttribute); !marked {
 			continue
+		}
+		length, err := cib.ParseInterval(cib.EffectiveProperty(s.Document, "node-quarantine"))
+		if err != nil {
+			length = 0
 		}
 		until, is := s.Quarantined(st.Name)
 		// A clock that was set back must not keep it out for longer than it was to be.
