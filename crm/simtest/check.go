@@ -40,7 +40,7 @@ type checker struct {
 	// decided is on which index a transition was decided, by its term and number.
 	decided map[[2]uint64]uint64
 	core    core
-	calm    bool // no fault has happened yet, so that no fencing may
+	calm    bool // no fault has happened yet, or for minutes, so that no fencing may
 	fences  int  // seen so far
 }
 
@@ -119,7 +119,7 @@ func (c *checker) process(p *process) {
 	if n := len(w.power.log); n > c.fences {
 		c.fences = n
 		if c.calm {
-			w.violate("I20", "%s was fenced by %s before any fault", w.power.log[n-1].target, w.power.log[n-1].by)
+			w.violate("I20", "%s was fenced by %s without a fault", w.power.log[n-1].target, w.power.log[n-1].by)
 		}
 	}
 }

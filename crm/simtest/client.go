@@ -49,7 +49,7 @@ func (c *client) ask() {
 	w := c.w
 	m := w.machines[w.rng.IntN(len(w.machines))]
 	p := m.proc
-	if p == nil || w.now < p.pausedUntil || p.n.State().ClusterID == "" {
+	if p == nil || w.now < p.pausedUntil || p.n.State().ClusterID == "" || w.lull && w.chance(99) {
 		c.next()
 		return
 	}

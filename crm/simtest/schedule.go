@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -15,23 +16,58 @@ type step struct {
 	seed  uint64
 }
 
-// schedule draws the faults of a run. It depends on the seed, Faults and Only, and not on Keep.
+// schedule draws the faults of a run. It depends on the seed, Faults, Long and Only, and not on Keep.
 func (cfg *Config) schedule() (list []step) {
 	rng := rand.New(rand.NewPCG(cfg.Seed, 0x5c))
 	between := func(from, to time.Duration) time.Duration { return from + time.Duration(rng.Int64N(int64(to-from))) }
-	for at := time.Duration(0); at < cfg.Faults; {
+	add := func(at time.Duration) {
 		f := &faultTable[rng.IntN(len(faultTable))]
-		if len(cfg.Only) > 0 && !slices.Contains(cfg.Only, f.name) {
-			continue
+		for len(cfg.Only) > 0 && !slices.Contains(cfg.Only, f.name) {
+			f = &faultTable[rng.IntN(len(faultTable))]
 		}
 		list = append(list, step{at, f, rng.Uint64()})
+	}
+	var storm time.Duration
+	if cfg.Long > cfg.Faults {
+		storm = between(0, cfg.Long-cfg.Faults)
+		for at := between(0, longestCalm); at < cfg.Long; at += between(0, longestCalm) {
+			add(at)
+		}
+	}
+	for at := storm; at < storm+cfg.Faults; {
+		add(at)
 		if rng.IntN(100) < 20 {
 			at += between(0, 300*time.Millisecond)
 		} else {
 			at += between(200*time.Millisecond, 6*time.Second)
 		}
 	}
+	slices.SortStableFunc(list, func(a, b step) int { return cmp.Compare(a.at, b.at) })
 	return list
+}
+
+// Times of long runs.
+const (
+	longestCalm = 12 * time.Minute // between two faults
+	// Clients are busy so long before and after each fault, and ask seldom otherwise: each write costs a decision.
+	busyBefore, busyAfter = 2 * time.Second, 10 * time.Second
+	// aftermath is how long after a fault something may be started, stopped or fenced for it.
+	aftermath = 3 * time.Minute
+)
+
+// await runs until the next fault is due.
+func (w *world) await(at time.Duration) bool {
+	last := w.now
+	if w.cfg.Long > 0 && at-last > busyAfter+busyBefore {
+		w.run(last + busyAfter)
+		w.lull = true
+		if w.run(min(last+aftermath, at-busyBefore)) && w.now < at-busyBefore {
+			w.untouched, w.checks.calm = true, true
+			w.run(at - busyBefore)
+		}
+		w.lull, w.untouched, w.checks.calm = false, false, false
+	}
+	return w.run(max(w.now, at))
 }
 
 // faults carries the schedule out.
@@ -41,7 +77,7 @@ func (w *world) faults() {
 		if w.cfg.Keep != nil && !slices.Contains(w.cfg.Keep, i) {
 			continue
 		}
-		if !w.run(max(w.now, began+s.at)) {
+		if !w.await(began + s.at) {
 			return
 		}
 		w.hit(s.fault.name)
@@ -52,7 +88,7 @@ func (w *world) faults() {
 		w.rng = rest
 		w.topology()
 	}
-	w.run(max(w.now, began+w.cfg.Faults))
+	w.await(began + max(w.cfg.Faults, w.cfg.Long))
 }
 
 // Shrink looks for a smaller set of faults with which a run that broke an invariant breaks the same one. It drops more and

@@ -22,7 +22,7 @@
 //   - I14 a monitor takes nothing for a failure that the cluster did itself
 //   - I17 no secret parameter is in notes or status; I18 at rest no run and no request is left over
 //   - I19 a majority that is fully connected answers requests in time
-//   - I20 no fencing before the first fault, nor of a machine that boots after all have lost their power
+//   - I20 no fencing before the first fault or minutes after the last, nor of a machine that boots after all have lost their power
 //
 // A failing run is shown with the fewest faults with which it still fails (Shrink).
 //
@@ -56,6 +56,8 @@ type Config struct {
 	Nodes int // 2, 3 or 5; 0 = 3 or 5 by the seed
 	// Faults is how long faults are injected; 0 = none. Settle bounds the time that the cluster gets afterwards.
 	Faults, Settle time.Duration
+	// Long, when not 0, is a time with single faults minutes apart; those of Faults come as a storm somewhere in it.
+	Long time.Duration
 	// Only, when not empty, restricts the faults to those with these names; Keep, when not nil, to those with these numbers
 	// in the schedule that the other fields give.
 	Only []string

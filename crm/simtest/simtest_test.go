@@ -26,6 +26,7 @@ var (
 	fromFlag  = flag.Uint64("from", 1, "with -many: the first seed")
 	nodesFlag = flag.Int("nodes", 0, "with -seed or -many: the number of nodes (0 = 3 or 5, by the seed)")
 	keepFlag  = flag.String("keep", "", "with -seed: only the faults with these numbers, such as 3,7 (- = none)")
+	longFlag  = flag.Bool("long", false, "with -seed or -many: runs of half an hour, as make sim has them")
 	manyFlag  = flag.Uint64("many", 0, "survey so many seeds, once each, and count what broke")
 )
 
@@ -57,6 +58,18 @@ func usual(seed uint64) Config {
 	return Config{Seed: seed, Faults: 65 * time.Second}
 }
 
+// chosen is the configuration of a seed as the flags have it.
+func chosen(seed uint64) Config {
+	cfg := usual(seed)
+	if *longFlag {
+		cfg = long(seed)
+	}
+	if *nodesFlag != 0 {
+		cfg.Nodes = *nodesFlag
+	}
+	return cfg
+}
+
 // shrinkTries is how many runs the search for the smallest schedule of a failure may take.
 const shrinkTries = 80
 
@@ -68,8 +81,8 @@ func fail(t *testing.T, r *Report, cfg Config) {
 	}
 	first := r.Err
 	cfg, r = Shrink(cfg, r, shrinkTries, func(c Config) *Report { return simulate(t, c) })
-	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/simtest -run 'TestSeed$' -seed %d -nodes %d -keep %s",
-		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, keepText(cfg.Keep))
+	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/simtest -run 'TestSeed$' -seed %d -nodes %d -long=%v -keep %s",
+		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, cfg.Long > 0, keepText(cfg.Keep))
 }
 
 // keepText and keepList are the two forms of the flag -keep.
@@ -196,8 +209,8 @@ func TestSeed(t *testing.T) {
 	if *seedFlag == 0 {
 		t.Skip("for one seed: -seed N")
 	}
-	cfg := usual(*seedFlag)
-	cfg.Nodes, cfg.Keep = *nodesFlag, keepList(t, *keepFlag)
+	cfg := chosen(*seedFlag)
+	cfg.Keep = keepList(t, *keepFlag)
 	cfg.Verbose = *debugFlag
 	start := time.Now()
 	r := simulate(t, cfg)
@@ -217,10 +230,14 @@ func TestMany(t *testing.T) {
 		t.Skip("for a survey of many seeds: -many N [-from M]")
 	}
 	counts := map[string]int{}
+	virtual, faults := time.Duration(0), 0
 	for seed := *fromFlag; seed < *fromFlag+*manyFlag; seed++ {
-		cfg := usual(seed)
-		cfg.Nodes = *nodesFlag
-		if r := simulate(t, cfg); r.Err != nil {
+		r := simulate(t, chosen(seed))
+		virtual, faults = virtual+r.Virtual, faults+len(r.Steps)
+		if n := seed - *fromFlag + 1; n%100 == 0 || n == *manyFlag {
+			t.Logf("%d seeds, %.1f cluster-hours, %d faults", n, virtual.Hours(), faults)
+		}
+		if r.Err != nil {
 			counts[r.Err.(*Violation).Invariant]++
 			t.Errorf("seed %d: %v", seed, r.Err)
 		}
