@@ -49,6 +49,14 @@ type ownRequest struct {
 	kind command.Kind
 }
 
+// fellows are the members by the state.
+func (c *consensus) fellows() (list []membership.RaftID) {
+	for _, k := range knownOf(c.state) {
+		list = append(list, k.Raft)
+	}
+	return list
+}
+
 func (c *consensus) id() replica.RequestID {
 	c.counter++
 	return replica.RequestID{Hi: uint64(c.incarnation), Lo: c.counter}

@@ -65,7 +65,7 @@ const graceUnheard = 20 * time.Second
 
 func (m *members) init(n *Node) error {
 	m.n, m.began, m.levels = n, n.now, map[membership.NodeID]uint32{}
-	m.timing = membership.DefaultTiming
+	m.timing, m.part = membership.DefaultTiming, newPart()
 	if n.cfg.Timing.Heartbeat > 0 {
 		m.timing = membership.Timing{Interval: n.cfg.Timing.Heartbeat, Dead: n.cfg.Timing.Dead}
 	}

@@ -210,20 +210,20 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 		cfg.Feature = command.FeatureLevel
 	}
 	cfg.Replica.ID, cfg.Replica.Incarnation, cfg.Replica.Storage = cfg.RaftID, cfg.Incarnation, cfg.Storage
-	rep, err := replica.New(cfg.Replica)
-	if err != nil {
-		return nil, err
-	}
 	exec, err := executor.New(executor.Config{Incarnation: cfg.Incarnation, MaxParallel: cfg.MaxParallel})
 	if err != nil {
 		return nil, err
 	}
 	n := &Node{
 		cfg: cfg, now: now, wall: wall, exec: exec,
-		con: consensus{name: cfg.Name, incarnation: cfg.Incarnation, rep: rep, state: cfg.State, own: map[replica.RequestID]ownRequest{}},
+		con: consensus{name: cfg.Name, incarnation: cfg.Incarnation, state: cfg.State, own: map[replica.RequestID]ownRequest{}},
 		member: controller.NewMember(controller.MemberConfig{Node: cfg.Name, Boot: cfg.Boot, Incarnation: uint64(cfg.Incarnation),
 			QuorumTimeout: cfg.Timing.QuorumTimeout}, time.Duration(now)),
 		runs: map[executor.Key]command.ActionID{}, devices: map[string]bool{}, unacked: map[string]command.ActionID{},
+	}
+	cfg.Replica.Fellows = n.con.fellows
+	if n.con.rep, err = replica.New(cfg.Replica); err != nil {
+		return nil, err
 	}
 	if err := n.mem.init(n); err != nil {
 		return nil, err
@@ -496,7 +496,7 @@ func (n *Node) leaderHeard() bool {
 	case n.stalled():
 		return false // nothing that a leader says reaches the log here
 	case n.con.role.State == replica.Leader:
-		return n.con.role.Acting && n.votes.majority()
+		return n.con.role.Acting && n.votes.majority() && n.mem.followed()
 	case n.con.role.Leader == 0:
 		return false
 	}
@@ -513,8 +513,9 @@ const (
 	gatherRuns    = 2 * executor.DefaultParallel
 )
 
-// lookAgain is the time after which the raft members are looked at again although no member is there in another way.
-const lookAgain = 100 * time.Millisecond
+// lookAgain is the time after which the raft members are looked at again although no member is there in another way. It grows to
+// lookAtLast while nothing happens.
+const lookAgain, lookAtLast = 100 * time.Millisecond, time.Second
 
 // ownRuns is set in the transition of what a node decided by itself; no leader counts so far.
 const ownRuns = 1 << 62

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"
+	"github.com/quorate/quorate/membership/quorum"
 )
 
 // part knows who takes part in the log. That a member is heard does not say so: it may refuse the others or be refused by them,
@@ -12,6 +13,7 @@ import (
 // and each member hears the leader.
 type part struct {
 	heard map[membership.RaftID]membership.Instant // newest message of raft, or stream
+	said  map[membership.RaftID]membership.Instant // newest message of raft
 	since membership.Instant                       // from when silence counts: this node leads, and was not paused itself
 	leads bool
 	// fresh are processes of members that have not spoken yet. They do not join before: what takes no part gets nothing to do.
@@ -26,27 +28,31 @@ const (
 	followAfter = 3 * time.Second
 )
 
+func newPart() part {
+	return part{heard: map[membership.RaftID]membership.Instant{}, said: map[membership.RaftID]membership.Instant{}, fresh: map[membership.RaftID]bool{}}
+}
+
 // began notes a new process of a member.
 func (p *part) began(id membership.RaftID, now membership.Instant) {
 	if id == 0 {
 		return
 	}
-	p.spoke(id, now) // it has time to say something
-	if p.fresh == nil {
-		p.fresh = map[membership.RaftID]bool{}
-	}
+	p.excuse(id, now) // it has time to say something
 	p.fresh[id] = true
 }
 
 // spoke notes a message of raft.
 func (p *part) spoke(id membership.RaftID, now membership.Instant) {
+	p.excuse(id, now)
+	p.said[id] = now
+}
+
+// excuse lets the silence of a member count from now on.
+func (p *part) excuse(id membership.RaftID, now membership.Instant) {
 	if id == 0 {
 		return
 	}
 	delete(p.fresh, id)
-	if p.heard == nil {
-		p.heard = map[membership.RaftID]membership.Instant{}
-	}
 	p.heard[id] = now
 }
 
@@ -54,7 +60,7 @@ func (p *part) spoke(id membership.RaftID, now membership.Instant) {
 // silent proves nothing.
 func (p *part) met(id membership.RaftID, now membership.Instant) {
 	if p.heard[id] == 0 {
-		p.spoke(id, now)
+		p.excuse(id, now)
 	}
 }
 
@@ -64,6 +70,18 @@ func (p *part) paused(now membership.Instant) { p.since = now }
 // silent reports whether nothing came from a member for so long.
 func (p *part) silent(id membership.RaftID, now membership.Instant, d time.Duration) bool {
 	return now.Sub(max(p.heard[id], p.since)) >= d
+}
+
+// followed reports whether a majority of the voters has answered this leader lately. Unlike judge it gives a new process no time: that would put
+// off the stop of the services here with each restart of another node.
+func (m *members) followed() bool {
+	voters, count := m.n.votes.conf.Voters, 0
+	for _, id := range voters {
+		if id == m.n.cfg.RaftID || m.n.now.Sub(max(m.part.said[id], m.part.since)) < partAfter {
+			count++
+		}
+	}
+	return count >= quorum.Needed(len(voters))
 }
 
 // judge tells membership who takes no part, while this node leads.

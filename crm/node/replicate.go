@@ -269,7 +269,12 @@ func (n *Node) raftMembers() {
 	}
 	change, reason := n.votes.change()
 	if change.ID == 0 {
-		n.votes.looked, n.votes.lookAt = n.mem.core.Changes(), n.now.Add(lookAgain)
+		// What is worth a change soon follows on another one, as a learner that catches up does.
+		pause := lookAgain
+		if n.votes.lookAt != 0 && n.votes.looked == n.mem.core.Changes() {
+			pause = min(n.votes.lookPause*5/4, lookAtLast)
+		}
+		n.votes.looked, n.votes.lookAt, n.votes.lookPause = n.mem.core.Changes(), n.now.Add(pause), pause
 		return
 	}
 	if err := n.con.rep.ProposeConfChange(n.now, n.con.id(), []replica.Change{change}, nil); err != nil {

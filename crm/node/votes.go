@@ -27,14 +27,15 @@ type votes struct {
 	// this node, so that seenAll is worth nothing until the outcome is known.
 	unsettled bool
 	// When the raft members were right, and how membership was then.
-	looked  uint64
-	lookAt  membership.Instant
-	fenced  map[membership.RaftID]proof
-	order   *order
-	retryAt membership.Instant // for the next order after one that failed
-	trouble string             // why the last order came to nothing
-	taking  bool               // the replica is becoming the only voter
-	goBy    membership.Instant // when this node leaves without having given up its vote
+	looked    uint64
+	lookAt    membership.Instant
+	lookPause time.Duration
+	fenced    map[membership.RaftID]proof
+	order     *order
+	retryAt   membership.Instant // for the next order after one that failed
+	trouble   string             // why the last order came to nothing
+	taking    bool               // the replica is becoming the only voter
+	goBy      membership.Instant // when this node leaves without having given up its vote
 }
 
 // proof says that a voter was switched off.

@@ -226,6 +226,9 @@ func (s *powerSwitch) twice(m *machine, r *run) {
 		}
 		t := s.w.machineByName(r.req.Params["plug"])
 		done := old.result != nil && old.result.RC == agents.RCOK && old.result.Status == agents.StatusDone
+		if done && t != nil && !t.on && len(m.proc.n.Members().Voters) == 2 && strings.HasPrefix(r.id, "fence:0.") {
+			continue // one of two goes on alone by a proof of its own only, and the target has no power to lose
+		}
 		if (old.result == nil || done) && t != nil && t.proc == nil {
 			s.w.violate("I13", "%s asks the switch to cut %s by %s, and %s of its earlier process does or did so", m.name, t.name, r.id, old.id)
 		}

@@ -59,3 +59,18 @@ func (w *world) busiest() (best *machine) {
 	}
 	return best
 }
+
+// TestRefused_Leader: new processes of the others, which are given time to speak, do not prolong the time of a leader that reaches nobody.
+func TestRefused_Leader(t *testing.T) {
+	scriptedOf(t, 3, func(w *world) {
+		w.run(w.now + w.between(0, 5*time.Second)) // raft looks for its quorum that often
+		m, other := w.leader(), w.busiest()
+		w.power.refuse = true
+		m.setApart(false, true)
+		w.run(w.now + 4*time.Second)
+		other.kill(true)
+		other.restart(0)
+		w.run(w.now + 6500*time.Millisecond)
+		w.want(m.proc == nil || m.proc.n.Alone() || m.lives > 1 && m.proc.began > m.lostAt, "%s still counts on its quorum", m.name)
+	})
+}

@@ -21,11 +21,9 @@ const (
 	borrowAgain = time.Second
 )
 
-// lender is the member whose log the only voter has to borrow; 0 = none.
+// lender is the member whose log this replica borrows if it is the only voter; 0 = none. Whether it is, the lender judges: an older copy may
+// not know.
 func (r *Replica) lender() membership.RaftID {
-	if !slices.Equal(r.conf.GetVoters(), []uint64{uint64(r.cfg.ID)}) {
-		return 0
-	}
 	for _, id := range r.electorate() {
 		if r.trust.heard[id].end == r.trust.debt {
 			return id

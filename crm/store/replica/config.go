@@ -30,6 +30,8 @@ type Config struct {
 	Retired bool
 	// Doubted says that the storage is a copy, or was found to be an older one, so that more may have been confirmed than it has.
 	Doubted bool
+	// Fellows lists the members by the applied state; nil = there are none but those of raft. Raft knows no others for a moment after Survive.
+	Fellows func() []membership.RaftID
 	// SettleTime is how long a process that has just started waits for the word of voters that do not answer; default 3 s.
 	SettleTime time.Duration
 

@@ -82,7 +82,7 @@ type trust struct {
 	askAt     membership.Instant
 	heard     map[membership.RaftID]witness
 	debt      position                                 // what it must not miss
-	lender    membership.RaftID                        // a member without a vote that has it, where no voter does; 0 = none
+	lender    membership.RaftID                        // a member that has it; 0 = none
 	brief     bool                                     // that is so only until the time when a process that was asking goes on
 	unsealed  bool                                     // the storage knows of the doubt
 	barring   bool                                     // the save under way gives up votes
@@ -96,7 +96,7 @@ func (r *Replica) initTrust() {
 	r.trust.heard, r.trust.touched = map[membership.RaftID]witness{}, map[membership.RaftID]membership.Instant{}
 	r.trust.unsealed = r.cfg.Doubted
 	switch {
-	case len(r.electorate()) == 0 || mutant.WipedVotes:
+	case mutant.WipedVotes, len(r.electorate()) == 0 && (!r.cfg.Doubted || r.replay > r.replayTo):
 		r.trust.standing = sound // nobody can know better; a new member has nothing to lose
 	case r.cfg.Doubted:
 		r.trust.standing = doubted
@@ -126,6 +126,9 @@ func (r *Replica) electorate() []membership.RaftID {
 	list := slices.DeleteFunc(raftIDs(slices.Concat(r.conf.GetVoters(), r.conf.GetVotersOutgoing())), self)
 	if len(list) == 0 {
 		list = slices.DeleteFunc(raftIDs(members(r.conf)), self)
+	}
+	if len(list) == 0 && r.cfg.Doubted && r.cfg.Fellows != nil {
+		list = slices.DeleteFunc(r.cfg.Fellows(), self)
 	}
 	return list
 }
@@ -256,7 +259,9 @@ func (r *Replica) settle() (*Save, error) {
 			r.prefer()
 		}
 	case doubted:
-		if !r.saving && r.informed() {
+		if r.cfg.Doubted && !t.led && len(r.electorate()) == 0 {
+			r.proven() // the entries that were applied again name nobody either
+		} else if !r.saving && r.informed() {
 			return r.barVotes()
 		}
 	case behind:

@@ -1,0 +1,56 @@
+package simtest
+
+import (
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/crm/store/raftlog/simdisk"
+)
+
+// until runs in small steps until a condition holds.
+func (w *world) until(what string, holds func() bool) {
+	for end := w.now + time.Minute; !holds() && w.run(w.now+100*time.Microsecond); {
+		w.want(w.now < end, "waited a minute until %s", what)
+	}
+}
+
+// setBack cuts the power of all machines, and gives one of them an older disk.
+func (w *world) setBack(m *machine, restore func(*simdisk.Image) error, old *simdisk.Image) {
+	for _, o := range w.machines {
+		o.powerOff("all machines lose power")
+	}
+	w.want(restore(old) == nil, "the disk of %s cannot be set back", m.name)
+	m.diskLost = true
+	for _, o := range w.machines {
+		o.powerOn()
+	}
+	w.regain("a disk was set back")
+}
+
+// TestOldCopy_OfTheMomentOfSurvival: raft's configuration in that copy names nobody else. The other node is asked all the same.
+func TestOldCopy_OfTheMomentOfSurvival(t *testing.T) {
+	scripted(t, func(w *world) {
+		a, b := w.pair()
+		w.dark(b)
+		w.until("one goes on alone", func() bool { return len(a.proc.n.Members().Voters) == 1 && a.disk.Image().Voters() == 1 })
+		old := a.disk.Image()
+		w.lit(b)
+		w.run(w.now + 30*time.Second)
+		w.until("both have the same log", w.sameLogs)
+		w.setBack(a, a.disk.Copy, old)
+	})
+}
+
+// TestOldCopy_BeforeTheVoteIsBack: the copy takes both for voters, and the node that has the whole log knows that it has no vote.
+func TestOldCopy_BeforeTheVoteIsBack(t *testing.T) {
+	scripted(t, func(w *world) {
+		a, b := w.pair()
+		old := a.disk.Image()
+		w.dark(b)
+		w.run(w.now + 20*time.Second)
+		b.noPower = false
+		b.powerOn()
+		w.until("both vote", func() bool { return b.proc != nil && len(a.proc.n.Members().Voters) == 2 && w.sameLogs() })
+		w.setBack(a, a.disk.Copy, old)
+	})
+}
