@@ -56,6 +56,8 @@ type peer struct {
 	links [MaxLinks]linkState
 	row   *storedRow      // what it says, or is said to; nil = nothing is known
 	cfg   detector.Config // own timing, stretched to what the peer promises
+	// arrived is its newest heartbeat; the next is read into the same lists.
+	arrived heartbeat
 	// promised is the interval that the peer announced last; 0 = none.
 	promised time.Duration
 
@@ -144,8 +146,7 @@ type Core struct {
 	heartbeats  []OutHeartbeat
 	events      []Event
 	rowsScratch []byte
-	arrived     heartbeat // the newest one; the next is read into its lists
-	steady      bool      // all peers but workers are reachable, and in the set that goes on
+	steady      bool // all peers but workers are reachable, and in the set that goes on
 }
 
 // Local is what the owner tells of its own node for the heartbeats.

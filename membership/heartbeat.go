@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -67,6 +68,7 @@ type heartbeat struct {
 	applied     uint64
 	boot        string
 	rows        []wireRow
+	read        []byte // the version and the bytes from which rows were read
 }
 
 type wireRow struct {
@@ -192,7 +194,9 @@ func (r *reader) nodes(what string, f func(NodeID)) {
 // decodeHeartbeat reads the payload of a heartbeat.
 func decodeHeartbeat(b []byte) (*heartbeat, error) {
 	h := &heartbeat{}
-	return h, h.decode(b)
+	err := h.decode(b)
+	h.read = nil
+	return h, err
 }
 
 // decode is the same without allocations: it writes over the lists that h has, and keeps its boot mark if that is the same.
@@ -205,7 +209,7 @@ func (h *heartbeat) decode(b []byte) error {
 	if r.err == nil && version != heartbeatVersion && version != heartbeatRuns {
 		return fmt.Errorf("%w: its version is %d, this program knows %d and %d", ErrHeartbeat, version, heartbeatVersion, heartbeatRuns)
 	}
-	*h = heartbeat{flags: r.byte("its flags"), boot: h.boot, rows: h.rows[:0]}
+	*h = heartbeat{flags: r.byte("its flags"), boot: h.boot, rows: h.rows, read: h.read}
 	if r.err == nil && len(r.b) < 8 {
 		r.fail("it ends in the incarnation")
 	}
@@ -233,6 +237,29 @@ func (h *heartbeat) decode(b []byte) error {
 		}
 		r.b = r.b[n:]
 	}
+	h.readRows(r, version)
+	if r.err == nil && h.incarnation == 0 {
+		r.fail("the incarnation is 0")
+	}
+	if r.err == nil && h.seq == 0 {
+		r.fail("the sequence is 0")
+	}
+	if r.err == nil && h.interval == 0 {
+		r.fail("the interval is 0")
+	}
+	if r.err == nil && len(h.rows) == 0 {
+		r.fail("it has no row of its sender")
+	}
+	return r.err
+}
+
+// readRows reads the rest of a heartbeat. Most of the time that is the same as in the one before.
+func (h *heartbeat) readRows(r *reader, version byte) {
+	rest := r.b
+	if len(h.read) > 0 && h.read[0] == version && bytes.Equal(h.read[1:], rest) {
+		return
+	}
+	h.rows, h.read = h.rows[:0], h.read[:0]
 	rows := r.uint("the number of rows", MaxMembers)
 	for i := uint64(0); i < rows && r.err == nil; i++ {
 		h.rows = slices.Grow(h.rows, 1)[:i+1]
@@ -257,17 +284,7 @@ func (h *heartbeat) decode(b []byte) error {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail("%d bytes follow its end", len(r.b))
 	}
-	if r.err == nil && h.incarnation == 0 {
-		r.fail("the incarnation is 0")
+	if r.err == nil {
+		h.read = append(append(h.read, version), rest...)
 	}
-	if r.err == nil && h.seq == 0 {
-		r.fail("the sequence is 0")
-	}
-	if r.err == nil && h.interval == 0 {
-		r.fail("the interval is 0")
-	}
-	if r.err == nil && len(h.rows) == 0 {
-		r.fail("it has no row of its sender")
-	}
-	return r.err
 }

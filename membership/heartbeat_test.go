@@ -311,3 +311,20 @@ func BenchmarkReceiveHeartbeat(b *testing.B) {
 		})
 	}
 }
+
+// What a heartbeat is read as does not depend on what was read into the same value before, be that valid or not.
+func TestHeartbeat_ReadIntoUsed(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var used heartbeat
+		for range 8 {
+			b := encode(sample())
+			if rapid.Bool().Draw(t, "changed") {
+				b[rapid.IntRange(0, len(b)-1).Draw(t, "at")] = rapid.ByteMax(4).Draw(t, "to")
+			}
+			want, wantErr := decodeHeartbeat(b)
+			if err := used.decode(b); (err == nil) != (wantErr == nil) || err == nil && string(encode(&used)) != string(encode(want)) {
+				t.Fatalf("%x is %+v, %v; want %+v, %v", b, used, err, want, wantErr)
+			}
+		}
+	})
+}

@@ -65,8 +65,7 @@ func (c *Core) ReceiveHeartbeat(from NodeID, l LinkID, payload []byte, now Insta
 	if !p.use.Has(l) {
 		return fmt.Errorf("%w: from node %d on link %d, which is not used between it and this node", ErrHeartbeat, from, l)
 	}
-	h := &c.arrived
-	h.boot = p.boot
+	h := &p.arrived
 	if err := h.decode(payload); err != nil {
 		return fmt.Errorf("node %d on link %d: %w", from, l, err)
 	}

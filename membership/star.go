@@ -151,8 +151,7 @@ func (w *wireRow) whole(s *storedRow) Row {
 			after = append(after, h)
 		}
 	}
-	w.row.Heard = slices.Concat(before, w.row.Heard, after)
-	return w.row
+	return Row{Node: w.row.Node, Heard: slices.Concat(before, w.row.Heard, after), NoStream: w.row.NoStream}
 }
 
 // maxStarVoters bounds the voters among which BestStar looks for a set: package quorum never has so many.

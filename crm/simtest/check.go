@@ -140,12 +140,20 @@ func (c *checker) handedOut(p *process, s *command.State) {
 	}
 }
 
+// every thins out a check that encodes the whole state. The ends of runs are always compared.
+func (c *checker) every(n uint64) uint64 {
+	if c.w.cfg.Long > 0 {
+		return 8 * n
+	}
+	return n
+}
+
 // wholeEvery is at how many indexes one whole state is compared with those of the others.
 const wholeEvery = 32
 
 // compare holds a state against those that others had at its index, byte by byte (I5).
 func (c *checker) compare(p *process, s *command.State) {
-	if s.Index%wholeEvery != 0 || s.ClusterID == "" {
+	if s.Index%c.every(wholeEvery) != 0 || s.ClusterID == "" {
 		return
 	}
 	data, err := s.Encode()
@@ -309,7 +317,7 @@ const againEvery = 8
 // same to the byte (I10).
 func (c *checker) again(p *process, d controller.DecisionRecord) {
 	s := p.n.State()
-	if d.Decision == nil || d.Transition%againEvery != 0 || s.Index != d.Index {
+	if d.Decision == nil || d.Transition%c.every(againEvery) != 0 || s.Index != d.Index {
 		return
 	}
 	data, err := s.Encode()

@@ -18,10 +18,10 @@ var hoursFlag = flag.Float64("hours", 0, "TestHours: simulate so many cluster-ho
 // hoursVariable tells a child process its number and that of all.
 const hoursVariable = "QUORATE_SIMTEST_HOURS"
 
-// long is the configuration of a seed in long runs: half an hour, and every third has two nodes.
+// long is the configuration of a seed in long runs: an hour, and every third has two nodes.
 func long(seed uint64) Config {
 	cfg := usual(seed)
-	cfg.Long = 30 * time.Minute
+	cfg.Long = time.Hour
 	if seed%3 == 0 {
 		cfg.Nodes = 2
 	}

@@ -50,7 +50,7 @@ func (cfg *Config) schedule() (list []step) {
 const (
 	longestCalm = 12 * time.Minute // between two faults
 	// Clients are busy so long before and after each fault, and ask seldom otherwise: each write costs a decision.
-	busyBefore, busyAfter = 2 * time.Second, 10 * time.Second
+	busyBefore, busyAfter = time.Second, 6 * time.Second
 	// aftermath is how long after a fault something may be started, stopped or fenced for it.
 	aftermath = 3 * time.Minute
 )

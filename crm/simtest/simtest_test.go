@@ -26,7 +26,7 @@ var (
 	fromFlag  = flag.Uint64("from", 1, "with -many: the first seed")
 	nodesFlag = flag.Int("nodes", 0, "with -seed or -many: the number of nodes (0 = 3 or 5, by the seed)")
 	keepFlag  = flag.String("keep", "", "with -seed: only the faults with these numbers, such as 3,7 (- = none)")
-	longFlag  = flag.Bool("long", false, "with -seed or -many: runs of half an hour, as make sim has them")
+	longFlag  = flag.Bool("long", false, "with -seed or -many: runs of an hour, as make sim has them")
 	manyFlag  = flag.Uint64("many", 0, "survey so many seeds, once each, and count what broke")
 )
 
@@ -42,7 +42,8 @@ const shardVariable = "QUORATE_SIMTEST_SHARD"
 
 func TestMain(m *testing.M) {
 	// The runs make much garbage and keep little.
-	debug.SetGCPercent(400)
+	debug.SetGCPercent(800)
+	runtime.MemProfileRate = 0 // each collection goes through all samples; -memprofilerate turns them on
 	os.Exit(m.Run())
 }
 
