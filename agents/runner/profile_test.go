@@ -19,15 +19,15 @@ func TestProfile_KeptUntilStopped(t *testing.T) {
 		t.Skip("needs setpriv of util-linux")
 	}
 	l := newLab(t)
-	l.write("agents/p/Address", "#!/bin/sh\necho $(id -u) $(ulimit -Hn) $(grep NoNewPrivs /proc/self/status)\n", 0o755)
-	p, uid := &agents.Profile{Name: "tight", NoNewPrivileges: true, Limits: map[string]uint64{"nofile": 77}}, os.Geteuid()
+	l.write("agents/p/Address", "#!/bin/sh\necho $(id -u) $(ulimit -Hn) $(grep -e NoNewPrivs -e Seccomp: /proc/self/status)\n", 0o755)
+	p, uid := &agents.Profile{Name: "tight", NoNewPrivileges: true, Limits: map[string]uint64{"nofile": 77}, Sandbox: &agents.Sandbox{DenyCalls: []string{"default"}}}, os.Geteuid()
 	if uid == 0 && errors.Join(os.Chmod(l.dir, 0o755), os.Chmod(filepath.Dir(l.dir), 0o755)) == nil &&
 		exec.Command("/usr/bin/setpriv", "--reuid=4711", "--regid=4711", "--clear-groups", "cat", l.path("agents/p/Address")).Run() == nil {
 		p.User, uid = &agents.Account{UID: 4711, GID: 4711, Home: "/", StateDir: "/"}, 4711
 	}
 	l.r.cfg.Profile = func(agents.Ref, string) *agents.Profile { return p }
 	for _, op := range []agents.Operation{agents.OpStart, agents.OpStop} {
-		if res, want := l.ask(op, nil), fmt.Sprintf("%d 77 NoNewPrivs: 1", uid); strings.TrimSpace(res.Output) != want {
+		if res, want := l.ask(op, nil), fmt.Sprintf("%d 77 NoNewPrivs: 1 Seccomp: 2", uid); strings.TrimSpace(res.Output) != want {
 			t.Errorf("%s: %s, %q; want %q", op, res.Describe(), res.Output, want)
 		}
 		l.restart()
@@ -60,5 +60,22 @@ func TestStarted_SlowStore(t *testing.T) {
 	l.write("vault", "#!/bin/sh\necho late\n", 0o755)
 	if l.want("stop", l.ask(agents.OpStop, params), agents.RCOK); l.stopped() != "first" {
 		t.Errorf("stopped with %q", l.stopped())
+	}
+}
+
+// An agent that may start nothing still finds, watches and stops what runs: else that would be started a second time elsewhere.
+func TestMayStart(t *testing.T) {
+	l := newLab(t)
+	l.want("start", l.ask(agents.OpStart, addr("10.0.0.1")), agents.RCOK, "10.0.0.1")
+	l.r.forget("db:0") // as if it was started by hand
+	l.r.cfg.MayStart = func(agents.Ref, subprocess.Program) error { return errors.New("not tested") }
+	l.want("probe", l.ask(agents.OpMonitor, addr("10.0.0.1")), agents.RCOK, "10.0.0.1")
+	l.want("stop", l.ask(agents.OpStop, addr("10.0.0.1")), agents.RCOK)
+	for _, op := range []agents.Operation{agents.OpMonitor, agents.OpStart} {
+		var req agents.Request
+		res := l.ask(op, addr("10.0.0.1"), func(r *agents.Request) { req = *r })
+		if !res.Unable || res.RC != agents.RCNotInstalled || !strings.Contains(res.Reason, "not tested") || l.r.able(t.Context(), req) == nil {
+			t.Errorf("%s: %s", op, res.Describe())
+		}
 	}
 }

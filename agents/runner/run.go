@@ -113,6 +113,9 @@ func (r *Runner) runAsked(ctx context.Context, req agents.Request, d *started) a
 		now.Secrets[name] = secret.Reveal()
 	}
 	if req.Operation == agents.OpStart || req.Operation == agents.OpMigrateFrom {
+		if err := r.cfg.MayStart(now.Agent, program); err != nil {
+			return r.unable(req, d, agents.Refused(req, agents.StatusNotInstalled, agents.RCNotInstalled, err.Error()))
+		}
 		if err := r.cfg.Started.put(req.Resource, now, program); err != nil {
 			return r.refuse(req, agents.Refused(req, agents.StatusError, agents.RCGeneric, "not started, since it could not be written down how to stop it again: "+err.Error()))
 		}
@@ -137,6 +140,10 @@ func (r *Runner) runAsked(ctx context.Context, req agents.Request, d *started) a
 		}
 	case res.Ended(&req):
 		r.forget(req.Resource)
+		// Said with the probe already, so that the service is not stopped elsewhere to come here.
+		if err := r.cfg.MayStart(now.Agent, program); err != nil && req.Probe() {
+			return r.unable(req, nil, agents.Refused(req, agents.StatusNotInstalled, agents.RCNotInstalled, err.Error()))
+		}
 	}
 	return res
 }
@@ -178,7 +185,11 @@ func (r *Runner) able(ctx context.Context, req agents.Request) error {
 		return fmt.Errorf("agents of class %s cannot be run here", req.Agent.Class)
 	}
 	if f, ok := class.(finder); ok {
-		if _, _, err := f.Find(ctx, req.Agent); err != nil {
+		agent, program, err := f.Find(ctx, req.Agent)
+		if err == nil {
+			err = r.cfg.MayStart(agent, program)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -106,8 +106,12 @@ type Config struct {
 	Names    *Names       // nil = nobody asks the name service
 	// Profile finds what confines the runs of a resource; nil = nothing does.
 	Profile func(agent agents.Ref, instance string) *agents.Profile
-	Audit   Auditor
-	Logger  hclog.Logger // nil = none
+	// MayStart says why an agent may start nothing; nil = each may.
+	MayStart func(agents.Ref, subprocess.Program) error
+	// SecretRefresh is how often helpers, Vault and Consul are asked whether a secret is another one; 0 = DefaultSecretRefresh.
+	SecretRefresh time.Duration
+	Audit         Auditor
+	Logger        hclog.Logger // nil = none
 }
 
 // Runner holds the runs of agents. Make it with New.
@@ -150,6 +154,9 @@ func New(cfg Config) (*Runner, error) {
 	}
 	if cfg.Profile == nil {
 		cfg.Profile = func(agents.Ref, string) *agents.Profile { return nil }
+	}
+	if cfg.MayStart == nil {
+		cfg.MayStart = func(agents.Ref, subprocess.Program) error { return nil }
 	}
 	if cfg.Logger == nil {
 		cfg.Logger = hclog.NewNullLogger()

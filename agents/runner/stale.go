@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"maps"
@@ -10,8 +11,8 @@ import (
 	"time"
 )
 
-// staleHelpers is how often helpers are asked whether a secret is another one. Files and variables are looked at each time.
-const staleHelpers = 5 * time.Minute
+// DefaultSecretRefresh is how often helpers, Vault and Consul are asked whether a secret is another one. Files and variables are looked at each time.
+const DefaultSecretRefresh = 30 * time.Second
 
 // Stale is a resource that runs with secrets which are others now.
 type Stale struct {
@@ -35,6 +36,7 @@ type stales struct {
 type glimpse struct {
 	value string
 	twice bool
+	soon  bool // it is the first value, or follows a steady one, and is asked for again at the next look
 }
 
 // costly reports whether it takes a program to resolve KIND:NAME.
@@ -48,16 +50,16 @@ func (r *Runner) stale(ctx context.Context, now time.Time) (list []Stale) {
 	s := &r.stales
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	helpers := s.helped.IsZero() || now.Sub(s.helped) >= staleHelpers
+	helpers := s.helped.IsZero() || now.Sub(s.helped) >= cmp.Or(r.cfg.SecretRefresh, DefaultSecretRefresh)
 	asked := map[string]bool{}
 	look := func(ref string) (string, bool) {
-		if !asked[ref] && (!costly(ref) || helpers) {
+		if !asked[ref] && (!costly(ref) || helpers || s.seen[ref].soon) {
 			asked[ref] = true
 			value, err := r.cfg.Secrets.one(ctx, ref, nil)
 			if old, known := s.seen[ref]; err != nil {
 				delete(s.seen, ref) // what cannot be had is no other value
 			} else {
-				s.seen[ref] = glimpse{value, known && old.value == value}
+				s.seen[ref] = glimpse{value, known && old.value == value, old.value != value && (!known || old.twice)}
 			}
 		}
 		g := s.seen[ref]

@@ -406,16 +406,22 @@ func TestStale_Helpers(t *testing.T) {
 			t.Errorf("stale = %+v, want %d", list, want)
 		}
 	}
+	const period = 7 * time.Second
+	l.r.cfg.SecretRefresh = period
 	for range 3 {
-		look(staleHelpers, 0)
+		look(period, 0)
 		look(time.Second, 0)
 	}
-	if asked, err := os.ReadFile(l.path("helper.asked")); err != nil || len(asked) != 4 {
-		t.Errorf("the helper was asked %d times, want 4: %v", len(asked), err)
+	if asked, err := os.ReadFile(l.path("helper.asked")); err != nil || len(asked) != 5 {
+		t.Errorf("the helper was asked %d times, want 5: %v", len(asked), err)
 	}
 	l.write("helper.value", "steady", 0o644)
-	look(staleHelpers, 0)
+	look(period, 0)
 	look(time.Second, 0)
-	look(staleHelpers, 1)
+	look(period, 1)
+	look(time.Second, 1)
+	// A rotation is confirmed at the next look, not a whole period later.
+	l.write("helper.value", "rotated", 0o644)
+	look(period, 0)
 	look(time.Second, 1)
 }

@@ -17,11 +17,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/agents/sandbox"
 	"github.com/quorate/quorate/agents/subprocess"
 )
 
 // TestMain is the node process when the Supervisor starts this program as one.
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == sandbox.Verb {
+		sandbox.Enter(os.Args[2:])
+	}
 	if mode := os.Getenv("QUORATE_TEST_NODE"); mode != "" {
 		nodeProcess(mode, os.Getenv("QUORATE_TEST_DIR"))
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/agents/sandbox"
 )
 
 // The programs of util-linux that apply a profile: prlimit(1) and setpriv(1). Each becomes the next one, and the last the agent. Go runs no
@@ -17,10 +18,13 @@ const (
 	setpriv = "/usr/bin/setpriv"
 )
 
-// Confine changes the spec so that its program runs under a profile.
-func (s *Spec) Confine(p *agents.Profile) {
+// Confine changes the spec so that its program runs under a profile. lasting says that it may leave a service behind.
+func (s *Spec) Confine(p *agents.Profile, lasting bool) {
 	var words []string
-	if len(p.Limits) > 0 { // first, while they may still be raised
+	if p.Sandbox != nil {
+		words = sandbox.Command(p.Sandbox, lasting)
+	}
+	if len(p.Limits) > 0 { // before the user changes, while they may still be raised
 		words = append(words, prlimit)
 		for _, name := range slices.Sorted(maps.Keys(p.Limits)) {
 			words = append(words, fmt.Sprintf("--%s=%d", name, p.Limits[name]))
@@ -51,13 +55,13 @@ func confine(s *Spec, req *agents.Request) (done func(), err error) {
 	if req.Profile == nil {
 		return done, nil
 	}
-	if req.Profile.User != nil && req.Kept != nil && s.Path == req.Kept.Copy {
-		// The copy lies in a folder that is closed to the user, who gets at it by a descriptor.
+	if (req.Profile.User != nil || req.Profile.Sandbox.Mounts()) && req.Kept != nil && s.Path == req.Kept.Copy {
+		// The copy lies in a folder that is closed to the user or hidden, so the run gets at it by a descriptor.
 		if s.script, err = os.Open(s.Path); err != nil {
 			return done, err
 		}
 		s.Path, done, err = "/proc/self/fd/3", func() { s.script.Close() }, s.script.Chmod(0o755)
 	}
-	s.Confine(req.Profile)
+	s.Confine(req.Profile, !agents.AsStarted(req.Operation) || req.Operation == agents.OpPromote)
 	return done, err
 }

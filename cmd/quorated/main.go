@@ -9,11 +9,15 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/quorate/quorate/agents/fetch"
+	"github.com/quorate/quorate/agents/sandbox"
 	"github.com/quorate/quorate/crm/daemon"
 	"github.com/quorate/quorate/crm/version"
 )
 
 func main() {
+	if len(os.Args) > 1 && os.Args[1] == sandbox.Verb {
+		sandbox.Enter(os.Args[2:])
+	}
 	root := &cli.StringFlag{Name: "root", EnvVars: []string{"QUORATE_ROOT"}, Usage: "use DIR/etc, DIR/var and DIR/run instead of the system's folders"}
 	app := &cli.App{
 		Name: "quorated", Usage: "the daemon of a Quorate cluster node", Version: version.Version,

@@ -12,7 +12,7 @@ import (
 // Rule fires when something has happened to one subject Count times within a time.
 type Rule struct {
 	Name   string // stays as it is: alerts and rules elsewhere rely on it
-	Count  uint64
+	Count  uint64 // 0 = it never fires
 	Within time.Duration
 	Counts string // what is counted, as it stands between the number and the subject
 }
@@ -27,6 +27,11 @@ var (
 	FlappingNode     = Rule{"flapping-node", 3, 30 * time.Minute, "departures of node"}
 	FlappingResource = Rule{"flapping-resource", 5, 10 * time.Minute, "failures of resource"}
 )
+
+// Rules lists them all.
+func Rules() []Rule {
+	return []Rule{BadSignatures, UnknownSources, Refusals, WrongTokens, FencingBurst, FlappingNode, FlappingResource}
+}
 
 const (
 	// maxSubjects bounds those of a rule that are counted apart. Further ones are counted together, so that many cannot hide one.
@@ -45,7 +50,11 @@ type Alarm struct {
 
 // String says it in words.
 func (a Alarm) String() string {
-	return fmt.Sprintf("%d %s %s within %.0f minutes", a.Count, a.Rule.Counts, a.Subject, a.Rule.Within.Minutes())
+	within := fmt.Sprintf("%.0f seconds", a.Rule.Within.Seconds())
+	if a.Rule.Within > time.Minute && a.Rule.Within%time.Minute == 0 {
+		within = fmt.Sprintf("%.0f minutes", a.Rule.Within.Minutes())
+	}
+	return fmt.Sprintf("%d %s %s within %s", a.Count, a.Rule.Counts, a.Subject, within)
 }
 
 // Detector applies the rules. The zero value is ready; it is for one goroutine.
@@ -75,7 +84,7 @@ func (d *Detector) Observe(now time.Time, r Rule, subject string, times uint64) 
 			subject = others
 		}
 	}
-	if _, told := fired[subject]; told || times == 0 || len(fired) >= maxAlarms {
+	if _, told := fired[subject]; told || times == 0 || r.Count == 0 || len(fired) >= maxAlarms {
 		return a, false
 	}
 	seen[subject] = append(slices.DeleteFunc(seen[subject], func(s sighting) bool { return old(s.at) }), sighting{now, times})

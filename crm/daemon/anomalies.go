@@ -23,16 +23,17 @@ const dropsEvery = 5 * time.Second
 // anomalies feeds the rules of crm/anomaly and raises their alarms: a record in the audit log, and an attribute of this node, for which
 // alert agents are called. Its methods may be called by several goroutines.
 type anomalies struct {
-	d      *instance
-	raised chan command.Attribute
-	live   atomic.Uint64 // entries up to this index are from before the start of this process; 0 = not known yet
+	d       *instance
+	changed map[string]anomaly.Rule // by quorated.toml
+	raised  chan command.Attribute
+	live    atomic.Uint64 // entries up to this index are from before the start of this process; 0 = not known yet
 
 	mu       sync.Mutex
 	detector anomaly.Detector
 }
 
 func newAnomalies(d *instance) *anomalies {
-	return &anomalies{d: d, raised: make(chan command.Attribute, 64)} // more than all rules fire in their times
+	return &anomalies{d: d, changed: d.config.anomalies, raised: make(chan command.Attribute, 64)} // more than all rules fire in their times
 }
 
 // observe counts something that this node alone has seen.
@@ -43,6 +44,9 @@ func (a *anomalies) observe(r anomaly.Rule, subject string, times uint64) {
 }
 
 func (a *anomalies) count(r anomaly.Rule, subject string, times uint64) (anomaly.Alarm, bool) {
+	if own, is := a.changed[r.Name]; is {
+		r = own
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.detector.Observe(time.Now(), r, short(subject), times)

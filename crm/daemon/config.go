@@ -10,11 +10,13 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/BurntSushi/toml"
 
 	"github.com/quorate/quorate/agents/fetch"
 	"github.com/quorate/quorate/agents/lsb"
+	"github.com/quorate/quorate/crm/anomaly"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 )
@@ -83,6 +85,14 @@ type Config struct {
 	DNS    fetch.Source `toml:"dns"`
 	// Profiles confine agents; the first one that matches counts.
 	Profiles []ProfileConfig `toml:"profile"`
+	// RequireTested are the agents that must have passed "crm ra test".
+	RequireTested TestedAgents `toml:"require-tested"`
+	// SecretRefresh is how often helpers, Vault and Consul are asked whether a secret has changed; "" = 30s.
+	SecretRefresh string `toml:"secret-refresh"`
+	secretRefresh time.Duration
+	// Anomalies changes thresholds.
+	Anomalies AnomalyConfig `toml:"anomalies"`
+	anomalies map[string]anomaly.Rule
 	// Watchdog resets this machine when the cluster cannot count on it any more.
 	Watchdog WatchdogConfig `toml:"watchdog"`
 	// Audit bounds the audit log.
@@ -92,7 +102,7 @@ type Config struct {
 }
 
 // keys of the configuration file, for the nearest valid name.
-var configKeys = []string{"user", "read-group", "agent-dirs", "fence-dirs", "init-dir", "tool-dir", "bind", "api-listen", "secret-helpers", "vault", "consul", "dns", "profile", "watchdog", "device", "time", "reset", "disk", "slot", "audit", "keep", "size", "log-level"}
+var configKeys = []string{"user", "read-group", "agent-dirs", "fence-dirs", "init-dir", "tool-dir", "bind", "api-listen", "secret-helpers", "vault", "consul", "dns", "profile", "require-tested", "secret-refresh", "anomalies", "watchdog", "device", "time", "reset", "disk", "slot", "audit", "keep", "size", "log-level"}
 
 // unreadable says what to do about a file that root can read, and the user of the node process cannot.
 func unreadable(name string, err error) error {
@@ -159,6 +169,16 @@ func (c *Config) validate(name string) error {
 		if err := c.Profiles[i].validate(); err != nil {
 			return fmt.Errorf("%s: profile %d: %w", name, i+1, err)
 		}
+	}
+	err := c.RequireTested.validate()
+	if err == nil {
+		c.anomalies, err = c.Anomalies.rules()
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if c.secretRefresh, err = timeSetting(c.SecretRefresh, 0, staleEvery); err != nil {
+		return fmt.Errorf("%s: secret-refresh: %w", name, err)
 	}
 	c.listen = nil
 	for _, text := range c.APIListen {

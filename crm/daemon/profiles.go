@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/agents/sandbox"
 	"github.com/quorate/quorate/agents/subprocess"
 )
 
@@ -27,6 +29,7 @@ type ProfileConfig struct {
 	User            string           `toml:"user"`
 	NoNewPrivileges bool             `toml:"no-new-privileges"`
 	Limits          map[string]int64 `toml:"limits"`
+	agents.Sandbox
 }
 
 // limitNames are those of prlimit(1) and limits.conf(5).
@@ -60,7 +63,7 @@ func (c *ProfileConfig) validate() error {
 			return fmt.Errorf("limit %s must not be negative", name)
 		}
 	}
-	return nil
+	return sandbox.Validate(&c.Sandbox)
 }
 
 func (c *ProfileConfig) matches(agent agents.Ref, instance string) bool {
@@ -77,6 +80,10 @@ func (c *ProfileConfig) open(p Paths, launcher *subprocess.Launcher) (_ *agents.
 	for name, value := range c.Limits {
 		out.Limits[name] = uint64(value)
 	}
+	if box := c.Sandbox; box.Mounts() || len(box.DenyCalls)+len(box.Namespaces) > 0 {
+		box.Dir = filepath.Join(p.Run, "sandbox-"+c.Name)
+		out.Sandbox = &box
+	}
 	if c.User != "" {
 		if out.User, err = profileAccount(p, c.User); err != nil {
 			return nil, err
@@ -87,10 +94,10 @@ func (c *ProfileConfig) open(p Paths, launcher *subprocess.Launcher) (_ *agents.
 	tried := *out
 	tried.Limits = maps.Clone(out.Limits)
 	delete(tried.Limits, "nproc")
-	trial.Confine(&tried)
+	trial.Confine(&tried, false)
 	o, err := launcher.Exec(context.Background(), trial)
 	if err == nil && o.Exit != 0 {
-		err = fmt.Errorf("not even a shell runs under it: %s", orElse(agents.CleanLine(string(o.Stderr.Tail), agents.MaxReason), o.Signal.String()))
+		err = fmt.Errorf("not even a shell runs under it: %s", cmp.Or(agents.ExitReason(o.Stderr.Tail), agents.CleanLine(string(o.Stderr.Tail), agents.MaxReason), o.Signal.String()))
 	}
 	return out, err
 }

@@ -19,6 +19,9 @@ func TestProfileConfig(t *testing.T) {
 	for want, c := range map[string]ProfileConfig{
 		"what it is for":        {Name: "p"},
 		"must begin with":       {Name: "p", Agents: []string{"nginx"}},
+		"none of default":       {Name: "p", Agents: []string{"*"}, Sandbox: agents.Sandbox{DenyCalls: []string{"mounts"}}},
+		"none of ipc":           {Name: "p", Agents: []string{"*"}, Sandbox: agents.Sandbox{Namespaces: []string{"pid"}}},
+		"absolute":              {Name: "p", Agents: []string{"*"}, Sandbox: agents.Sandbox{Hidden: []string{"home"}}},
 		"syntax error":          {Name: "p", Resources: []string{"["}},
 		`did you mean "nofile"`: {Name: "p", Agents: []string{"*"}, Limits: map[string]int64{"nofiles": 1}},
 	} {

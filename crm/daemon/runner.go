@@ -397,6 +397,9 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	}
 	return runner.New(runner.Config{Watchdog: dog, Started: started, Fencings: p.fencingsDir(), Host: host, Classes: map[string]agents.Agent{agents.ClassOCF: ocfAgent, agents.ClassFence: fenceAgent,
 		agents.ClassLSB: scripts, agents.ClassAlert: alerts, agents.ClassSystemd: units, agents.ClassService: service.New(units, scripts)},
+		MayStart: func(agent agents.Ref, program subprocess.Program) error {
+			return cfg.RequireTested.check(p, agent, program)
+		}, SecretRefresh: cfg.secretRefresh,
 		Secrets: secrets, Profile: profiles, Audit: log, Logger: hc, Names: &runner.Names{Launcher: launcher, Programs: programs}, Dumps: &runner.DumpsConfig{Directory: dumps, Recipients: filepath.Join(p.Etc, "backup-recipients"), Launcher: launcher}})
 }
 

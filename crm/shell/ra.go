@@ -25,6 +25,7 @@ func raLevel() *level {
 		{name: "info", aliases: []string{"meta"}, args: "[CLASS:[PROVIDER:]]TYPE", example: "info IPaddr2", help: "explain an agent and its parameters", run: (*Shell).cmdRaInfo},
 		{name: "validate", args: "AGENT NAME=VALUE ...", example: "validate IPaddr2 ip=10.0.0.1", help: "check parameters against what an agent says it takes", run: (*Shell).cmdRaValidate},
 		{name: "test", args: "AGENT [NAME=VALUE ...]", json: true, example: "test Dummy", help: "try on this machine, without the cluster, whether an agent keeps the OCF contract: it is started and stopped, unless it runs already", run: (*Shell).cmdRaTest},
+		{name: "tested", json: true, help: "list the stored results of \"ra test\" on this node, and whether each agent is still the one that was tried", run: (*Shell).cmdRaTested},
 	}}
 }
 

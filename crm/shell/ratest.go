@@ -17,13 +17,6 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 )
 
-// agentReport is what "ra test" prints as JSON.
-type agentReport struct {
-	Agent  string          `json:"agent"`
-	Passed bool            `json:"passed"`
-	Steps  []contract.Step `json:"steps"`
-}
-
 // testInstance is the name under which agents are tried; it stands in the names of their state files.
 const testInstance = "ra-test"
 
@@ -46,12 +39,16 @@ func (s *Shell) cmdRaTest(c *call) error {
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(s.ocfRoot(), "resource.d", ref.Provider, ref.Type)
-	if _, err := os.Stat(file); err != nil {
-		if s.nearestAgent(c.ctx, name) == name { // quorated has it from a folder of its own
-			return fmt.Errorf("there is no %s: \"ra test\" looks in %s alone, and not where agent-dirs of quorated.toml says", file, filepath.Join(s.ocfRoot(), "resource.d"))
+	file := s.agentFile(ref)
+	if file == "" {
+		if s.nearestAgent(c.ctx, name) == name {
+			return notFound("the node has %s, but this machine has it neither in %s nor in agent-dirs of %s", name, filepath.Join(s.ocfRoot(), "resource.d"), filepath.Join(s.folder("etc"), "quorated.toml"))
 		}
 		return s.noAgent(c.ctx, name)
+	}
+	sum, err := fileSum(file)
+	if err != nil {
+		return err
 	}
 	text, err := runMetadata(c.ctx, s.ocfRoot(), file)
 	if err != nil {
@@ -97,13 +94,19 @@ func (s *Shell) cmdRaTest(c *call) error {
 			return runAgent(run, daemons, scratch, file, agents.Host{OCFRoot: s.ocfRoot(), ToolDir: toolDir(), Node: node},
 				agents.Request{Resource: testInstance, Agent: ref, Operation: op, Timeout: timeout, Params: params, Meta: meta})
 		}})
-	r := agentReport{Agent: name, Steps: steps, Passed: !slices.ContainsFunc(steps, func(t contract.Step) bool { return t.Result == contract.Failed })}
+	if after, _ := fileSum(file); after != sum {
+		steps = append(steps, contract.Step{Name: "the agent's file", Result: contract.Failed, Detail: "it was changed during the trial"})
+	}
+	r := contract.Report{Agent: name, SHA256: sum, Time: time.Now().UTC().Truncate(time.Second), Node: node, Steps: steps, Passed: !slices.ContainsFunc(steps, func(t contract.Step) bool { return t.Result == contract.Failed })}
 	if c.json {
 		if err := s.printJSON(r); err != nil {
 			return err
 		}
 	} else {
-		s.printf("%s", r.text())
+		s.printf("%s", reportText(&r))
+	}
+	if err := s.storeReport(r); err != nil {
+		s.warn("the result is not stored: %v", err)
 	}
 	if !r.Passed {
 		return fmt.Errorf("%s does not keep the OCF contract", name)
@@ -111,7 +114,7 @@ func (s *Shell) cmdRaTest(c *call) error {
 	return nil
 }
 
-func (r *agentReport) text() string {
+func reportText(r *contract.Report) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n", r.Agent)
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)

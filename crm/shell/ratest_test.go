@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/agents/contract"
 )
 
 // TestRaTest tries an agent that keeps the contract and one that leaves a process behind. It is not parallel: processes of
@@ -15,6 +17,10 @@ func TestRaTest(t *testing.T) {
 	o := newOffline(t)
 	dir := filepath.Join(o.env["OCF_ROOT"], "resource.d", "test")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	o.env["QUORATE_ROOT"] = t.TempDir()
+	if err := os.Mkdir(filepath.Join(o.env["QUORATE_ROOT"], "var"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	state := filepath.Join(t.TempDir(), "state")
@@ -44,12 +50,25 @@ esac
 		t.Errorf("a good agent:\n%s", out)
 	}
 	code, out, _ := o.crm("", "ra", "test", "ocf:test:Litters", "file="+state, "--output", "json")
-	var r agentReport
+	var r contract.Report
 	if err := json.Unmarshal([]byte(out), &r); err != nil {
 		t.Fatalf("%v in %s", err, out)
 	}
 	if last := r.Steps[len(r.Steps)-1]; code != 1 || r.Passed || last.Result != "failed" || !strings.Contains(last.Detail, "(sleep)") {
 		t.Errorf("one that leaves a process: exit %d, %+v", code, r)
+	}
+	// Both results are stored, each for the file as it was.
+	if err := os.WriteFile(filepath.Join(dir, "Litters"), nil, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	var stored []testedView
+	if err := json.Unmarshal([]byte(o.must("ra", "tested", "--output", "json")), &stored); err != nil || len(stored) != 2 {
+		t.Errorf("stored: %+v, %v", stored, err)
+	}
+	for _, v := range stored {
+		if good := v.Agent == "ocf:test:Good"; v.Passed != good || v.Installed != good {
+			t.Errorf("stored: %+v", v)
+		}
 	}
 	// A daemon that was stopped is gone, not a zombie on which its agent waits for ever.
 	if out := o.must("ra", "test", "ocf:test:Daemon", "file="+state); strings.Contains(out, "failed") {
