@@ -67,6 +67,7 @@ func main() {
 				Flags: []cli.Flag{
 					&cli.IntSliceFlag{Name: "nodes", Value: cli.NewIntSlice(5), Usage: "machines of the clusters; may be given several times"},
 					&cli.IntFlag{Name: "seeds", Value: 3, Usage: "how often each case runs, each time with another seed"},
+					&cli.IntFlag{Name: "first-seed", Value: 1, Usage: "the seed to begin with"},
 					timingFlag(), dirFlag(), holdFlag(),
 					&cli.StringFlag{Name: "results", Value: "bin/lab", Usage: "folder for the results and the report of this version"},
 				},
@@ -184,7 +185,7 @@ func all(c *cli.Context) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return lab.RunAll(ctx, lab.AllConfig{Sizes: c.IntSlice("nodes"), Seeds: c.Int("seeds"), Results: c.String("results"), RunConfig: lab.RunConfig{Bin: filepath.Dir(self),
+	return lab.RunAll(ctx, lab.AllConfig{Sizes: c.IntSlice("nodes"), Seeds: c.Int("seeds"), Skip: c.Int("first-seed") - 1, Results: c.String("results"), RunConfig: lab.RunConfig{Bin: filepath.Dir(self),
 		Dir: c.String("dir"), Profile: c.String("timing"), Hold: c.Duration("hold"), Cases: c.Args().Slice(), Out: os.Stdout}})
 }
 

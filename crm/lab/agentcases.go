@@ -114,7 +114,7 @@ func (t *trial) stuck(m *machine, want int) error {
 }
 
 // memoryRise is how much more memory a daemon may take while an agent writes without end.
-const memoryRise = 32 << 20
+const memoryRise = 16 << 20
 
 func flood(t *trial) error {
 	m, resources, err := t.victim(false)

@@ -23,6 +23,7 @@ type AllConfig struct {
 	RunConfig
 	Sizes   []int  // machines of the clusters
 	Seeds   int    // of each case and size
+	Skip    int    // how many of the first seeds are left out, for labs side by side
 	Results string // folder for what came of each run, and for the report
 }
 
@@ -96,6 +97,9 @@ func (cfg *AllConfig) plan() (out []planned, err error) {
 	if cfg.Seeds < 1 || len(cfg.Sizes) == 0 {
 		return nil, fmt.Errorf("%d seeds and %d sizes of clusters: want at least one of each", cfg.Seeds, len(cfg.Sizes))
 	}
+	if cfg.Skip < 0 {
+		return nil, errors.New("seeds begin at 1")
+	}
 	for _, n := range cfg.Sizes {
 		if n < 2 || n > 7 {
 			return nil, fmt.Errorf("a cluster of %d machines: want 2 to 7", n)
@@ -106,7 +110,7 @@ func (cfg *AllConfig) plan() (out []planned, err error) {
 			return nil, fmt.Errorf("no case %q", name)
 		}
 	}
-	for seed := range cfg.Seeds {
+	for seed := cfg.Skip; seed < cfg.Skip+cfg.Seeds; seed++ {
 		for _, cs := range labCases {
 			if len(cfg.Cases) > 0 && !slices.Contains(cfg.Cases, cs.name) {
 				continue

@@ -82,7 +82,8 @@ var labCases = slices.Concat([]labCase{
 	{name: "resource-kill", help: "a resource dies", run: killResource, least: 2},
 	{name: "link-loss", help: "one of two links fails, and later the other one instead", run: linkLoss, timed: true, least: 2},
 	{name: "lossy-link", help: "one link loses 10 % and doubles 5 % of its packets", run: lossyLink, timed: true, least: 2},
-	{name: "one-way-cut", help: "the leader does not hear a member any more", run: oneWayCut, least: 2},
+	{name: "one-way-cut", help: "the leader does not hear a member any more", run: func(t *trial) error { return t.oneWayCut(true) }, least: 2},
+	{name: "deaf-member", help: "a member does not hear the leader any more", run: func(t *trial) error { return t.oneWayCut(false) }, long: true, least: 2},
 	{name: "partition-member", help: "a machine that does not lead is cut off, and healed", run: func(t *trial) error { return t.partition(false) }, least: 2},
 	{name: "partition-leader", help: "the machine that leads is cut off, and healed", run: func(t *trial) error { return t.partition(true) }, least: 3},
 	{name: "fence-refused", help: "a machine is cut off and the power switch refuses; nothing of it may start elsewhere", run: fenceRefused, least: 3},
@@ -433,7 +434,7 @@ func lossyLink(t *trial) error {
 	return t.undisturbed(at)
 }
 
-func oneWayCut(t *trial) error {
+func (t *trial) oneWayCut(toLeader bool) error {
 	m, _, err := t.victim(false)
 	if err != nil {
 		return err
@@ -442,14 +443,18 @@ func oneWayCut(t *trial) error {
 	if err != nil {
 		return err
 	}
-	before := t.sw.Counters(m.index, l.index).Dropped
-	if err := t.cut(l.name+" does not hear "+m.name, func(sw *Switch) { sw.Set(m.index, l.index, -1, Path{Cut: true}) }); err != nil {
+	from, to := l, m
+	if toLeader {
+		from, to = m, l
+	}
+	before := t.sw.Counters(from.index, to.index).Dropped
+	if err := t.cut(to.name+" does not hear "+from.name, func(sw *Switch) { sw.Set(from.index, to.index, -1, Path{Cut: true}) }); err != nil {
 		return err
 	}
 	if err := t.sleep(3*t.profile.dead + 5*time.Second); err != nil {
 		return err
 	}
-	if t.sw.Counters(m.index, l.index).Dropped == before {
+	if t.sw.Counters(from.index, to.index).Dropped == before {
 		return errors.New("the cut path lost no packet: the fault did not act")
 	}
 	if err := t.waitHeld(10*time.Second, nil); err != nil {

@@ -49,7 +49,17 @@ func startHost(name string, index int, root string, argv []string, env []string,
 	if err := h.init.Start(); err != nil {
 		return nil, fmt.Errorf("start machine %s (needs root): %w", name, err)
 	}
+	sharePriority(h.init.Process.Pid)
 	return h, nil
+}
+
+// sharePriority gives the session of a machine the priority of the lab's, which a new session does not inherit ("The autogroup feature"
+// in sched(7)). A kernel without that feature has nothing to pass on.
+func sharePriority(pid int) {
+	own, _ := os.ReadFile("/proc/self/autogroup")
+	if _, nice, found := strings.Cut(string(own), " nice "); found {
+		os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", pid), []byte(nice), 0)
+	}
 }
 
 // network moves the taps into the machine, gives them addresses and lets the machine go on. The hardware

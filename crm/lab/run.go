@@ -198,7 +198,7 @@ func repeatCase(ctx context.Context, cfg RunConfig, cs labCase) result {
 
 // runCase makes a cluster, runs the case and checks the invariants.
 func runCase(ctx context.Context, cfg RunConfig, cs labCase) (t *trial, dir string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, caseLimit+cfg.Hold)
+	ctx, cancel := context.WithTimeout(ctx, caseLimit+cfg.Hold+leakWait)
 	defer cancel()
 	dir, err = os.MkdirTemp(cfg.Dir, "quorate-lab-")
 	if err != nil {
@@ -260,6 +260,10 @@ func (t *trial) run(cs labCase) error {
 	if cs.another {
 		return cs.run(t)
 	}
+	base, err := t.baseHolding()
+	if err != nil {
+		return err
+	}
 	watch := t.watch()
 	load := startClients(t.ctx, t.cluster)
 	caseErr := cs.run(t)
@@ -269,9 +273,8 @@ func (t *trial) run(cs labCase) error {
 	}
 	t.evidence.Sightings = watch()
 	if caseErr == nil {
-		caseErr = errors.Join(t.final(), t.sound())
+		caseErr = errors.Join(t.final(), t.sound(), t.noLeaks(base))
 	}
-	var err error
 	if t.evidence.Records, err = readLedger(t.ledger()); err != nil {
 		return errors.Join(caseErr, err)
 	}

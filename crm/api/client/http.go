@@ -399,3 +399,10 @@ func (cn *conn) quiet() bool {
 	})
 	return err == nil && quiet
 }
+
+// CloseIdle closes the connections that are kept for later requests. The client stays usable.
+func (c *Client) CloseIdle() {
+	for cn := c.take(); cn != nil; cn = c.take() {
+		cn.Close()
+	}
+}
