@@ -245,8 +245,9 @@ func (l *Leader) finished(o *command.Outcome) {
 		if p.Task == "stonith" {
 			l.fencing.ended(p.Target, ok)
 		}
-		l.dirty = !l.settle(p) || !ok || l.dirty
-		l.fresh = l.fresh && !surprises(p)
+		counted := l.settle(p)
+		l.dirty = !counted || !ok || l.dirty
+		l.fresh = l.fresh && !surprises(p) && (counted || !changes(p.Task, p.IntervalMS)) // as in replace
 		if p.Task == "monitor" && p.IntervalMS == 0 {
 			l.searchedAt = l.now
 		}

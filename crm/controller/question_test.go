@@ -302,3 +302,19 @@ func TestLeader_BurstOfChanges(t *testing.T) {
 		t.Errorf("a change after one that gave something to do waits for more than %v", configPause)
 	}
 }
+
+// The answer takes a resource for active whose stop is under way. That stop ends before the answer was walked, as it does when a dispatch is slow.
+func TestLeader_StopEndsBeforeTheWalk(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "n1")
+	b.order("a", "b")
+	b.graph = graph(op(1, "a_stop_0 n1"))
+	b.expect("first", b.settle(), "a_stop_0 n1")
+	b.graph = graph(op(1, "b_start_0 n1"))
+	b.change()
+	b.ask()
+	b.answer()
+	b.finish("a_stop_0", 0)
+	b.ask()
+	b.expect("of an answer that relies on a", b.propose())
+}
