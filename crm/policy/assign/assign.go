@@ -30,6 +30,8 @@ type assigner struct {
 	tooDeep bool
 	// spare are tables to reuse.
 	spare []model.Table
+	// order is the result of searchOrder; nil = not asked for yet.
+	order []int32
 }
 
 func newAssigner(c *model.Cluster) *assigner {

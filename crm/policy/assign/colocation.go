@@ -1,6 +1,8 @@
 package assign
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/policy/values"
@@ -345,7 +347,9 @@ func (a *assigner) applyLocation(x, p *model.Resource, c *model.Colocation) {
 	work := a.borrow(x.Allowed)
 	defer a.giveBack(work)
 	m := match(c.Attribute, x, n)
-	if m.plain {
+	if m.plain && n != nil && c.Score < model.Infinity {
+		a.follow(&work[n.Index], n, true, c) // it says nothing of other nodes
+	} else if m.plain {
 		// The usual case, without a look at every node's attributes.
 		for i := range work {
 			a.follow(&work[i], n, n != nil && i == n.Index, c)
@@ -361,7 +365,11 @@ func (a *assigner) applyLocation(x, p *model.Resource, c *model.Colocation) {
 		return
 	}
 	a.originDiff(x, x.Allowed, work, model.Origin{Kind: model.OriginColocation, ID: c.ID, Text: p.ID})
-	copy(x.Own(), work)
+	if x.Shared && slices.Equal(work, p.Allowed) { // as along a group or chain, where all have one node left
+		x.Allowed, p.Shared = p.Allowed, true
+		return
+	}
+	x.SetTable(work)
 }
 
 // follow changes the dependent's score for one node, which does or does not match that of the primary.

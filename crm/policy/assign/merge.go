@@ -34,7 +34,7 @@ func (a *assigner) mergeInto(r, source *model.Resource, c *model.Colocation, f f
 		kind = model.OriginColocation
 	}
 	a.originDiff(r, r.Allowed, work, model.Origin{Kind: kind, ID: c.ID, Text: source.ID})
-	copy(r.Own(), work)
+	r.SetTable(work)
 	a.giveBack(work)
 }
 
@@ -111,7 +111,7 @@ func (a *assigner) addMatching(t model.Table, target, source *model.Resource, c 
 	plain := nodesThemselves(c.Attribute, source) && nodesThemselves(c.Attribute, target)
 	for i := range t {
 		e := &t[i]
-		if !e.Present || e.Score == spent {
+		if !e.Present || e.Score == spent || e.Score == model.MinInfinity {
 			continue
 		}
 		s := model.MinInfinity
@@ -128,6 +128,9 @@ func (a *assigner) addMatching(t model.Table, target, source *model.Resource, c 
 					}
 				}
 			}
+		}
+		if s == 0 {
+			continue
 		}
 		if f < 0 && s < 0 {
 			// What an anti-colocated dependent dislikes does not attract, unless it is tied to one node.

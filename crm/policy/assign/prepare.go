@@ -1,6 +1,8 @@
 package assign
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/policy/values"
@@ -34,11 +36,19 @@ func Prepare(c *model.Cluster) {
 	for _, r := range c.All {
 		a.stick(r)
 	}
+	var special []*model.Resource
+	for _, top := range c.Resources {
+		if launchesOrExcludes(top) {
+			special = append(special, top)
+		}
+	}
 	for _, n := range c.Nodes {
-		for _, top := range c.Resources {
-			if len(n.FailureAttributes) > 0 || len(top.Children) > 0 || len(top.Launched) > 0 {
-				forPrimitives(top, func(r *model.Resource) { a.banFailed(r, n) })
-			}
+		concerned := special
+		if len(n.FailureAttributes) > 0 {
+			concerned = c.Resources
+		}
+		for _, top := range concerned {
+			forPrimitives(top, func(r *model.Resource) { a.banFailed(r, n) })
 			a.banUndiscovered(top, n)
 		}
 	}
@@ -49,6 +59,12 @@ func Prepare(c *model.Cluster) {
 		r.ThisWith = sortedColocations(r.ThisWith, true)
 		r.WithThis = sortedColocations(r.WithThis, false)
 	}
+}
+
+// launchesOrExcludes reports whether r or a descendant runs others inside itself or has exclusive discovery. Only then can banFailed or
+// banUndiscovered close a node on which nothing failed.
+func launchesOrExcludes(r *model.Resource) bool {
+	return len(r.Launched) > 0 || r.ExclusiveDiscovery || slices.ContainsFunc(r.Children, launchesOrExcludes)
 }
 
 // locate applies a location constraint to r (docs/policy/placement.md 2.2). zero makes the nodes known without a score.
@@ -90,15 +106,18 @@ func (a *assigner) locateOne(l *model.Location, r *model.Resource, zero bool) {
 		if zero {
 			s = 0
 		}
-		e := &r.Own()[at.Node.Index]
+		e := r.Allowed[at.Node.Index]
 		if e.Present && (!e.Hidden || r.Kind == cib.Bundle || r.Replica != nil) {
 			// A rule that holds for all nodes but one must not put bundles into themselves or each other.
 			e.Score, e.Hidden = model.AddScore(e.Score, s), false
 		} else {
 			// A node inside a bundle is closed until something is said about it.
-			*e = model.Entry{Score: s, Present: true, Discovery: e.Discovery}
+			e = model.Entry{Score: s, Present: true, Discovery: e.Discovery}
 		}
 		e.Discovery = max(e.Discovery, l.Discovery)
+		if e != r.Allowed[at.Node.Index] {
+			r.Own()[at.Node.Index] = e
+		}
 		if a.c.Trace.Reasons && s != 0 {
 			kind := model.OriginLocation
 			if l.Health {

@@ -1,6 +1,7 @@
 package assign
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -121,14 +122,40 @@ func nodeScore(t model.Table, n *model.Node) int32 {
 // best returns the best node of the table; nil = the table is empty.
 func (a *assigner) best(t model.Table, current *model.Node) *model.Node {
 	var b *model.Node
-	for i := range t {
-		if t[i].Present {
-			if n := a.byIndex[i]; b == nil || a.better(t, current, n, b) {
-				b = n
+	top := model.MinInfinity // the score with which b counts
+	balanced := a.c.Options.Placement == model.PlaceBalanced
+	for _, i := range a.searchOrder() {
+		if int(i) >= len(t) || !t[i].Present {
+			continue
+		}
+		n := a.byIndex[i]
+		if b != nil {
+			// Most nodes lose by their score, or have nothing but a later name to set against b.
+			most := max(t[i].Score, model.MinInfinity)
+			if most < top || most == top && !balanced && n.Assigned >= b.Assigned && n != current || !a.better(t, current, n, b) {
+				continue
 			}
+		}
+		if b, top = n, model.MinInfinity; n.Available() {
+			top = t[i].Score
 		}
 	}
 	return b
+}
+
+// searchOrder lists the nodes (Node.Index) as best goes through them: by name. Capacities give no transitive order, so where they
+// are compared the order of the table is part of the rule.
+func (a *assigner) searchOrder() []int32 {
+	if a.order == nil {
+		a.order = make([]int32, len(a.byIndex))
+		for i := range a.order {
+			a.order[i] = int32(i)
+		}
+		if a.c.Options.Placement != model.PlaceBalanced {
+			slices.SortStableFunc(a.order, func(i, k int32) int { return strings.Compare(a.byIndex[i].Name, a.byIndex[k].Name) })
+		}
+	}
+	return a.order
 }
 
 // ranked lists the nodes of the table, the best first.

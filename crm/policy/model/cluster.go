@@ -2,6 +2,7 @@ package model
 
 import (
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -29,16 +30,8 @@ func (c *Cluster) AddNode(n *Node) {
 	if _, taken := c.nodeByID[strings.ToLower(n.ID)]; !taken {
 		c.nodeByID[strings.ToLower(n.ID)] = n
 	}
-	at := len(c.Nodes)
-	for i, other := range c.Nodes {
-		if NaturalLess(n.Name, other.Name) {
-			at = i
-			break
-		}
-	}
-	c.Nodes = append(c.Nodes, nil)
-	copy(c.Nodes[at+1:], c.Nodes[at:])
-	c.Nodes[at] = n
+	at := sort.Search(len(c.Nodes), func(i int) bool { return NaturalLess(n.Name, c.Nodes[i].Name) })
+	c.Nodes = slices.Insert(c.Nodes, at, n)
 }
 
 // NodeByName finds a node by name, ignoring case; nil = none.
@@ -150,6 +143,15 @@ func (r *Resource) Own() Table {
 		r.Allowed, r.Shared = slices.Clone(r.Allowed), false
 	}
 	return r.Allowed
+}
+
+// SetTable gives r's node table the entries of t. A shared table that has them already stays shared.
+func (r *Resource) SetTable(t Table) {
+	if !r.Shared {
+		copy(r.Allowed, t)
+	} else if !slices.Equal(r.Allowed, t) {
+		r.Allowed, r.Shared = slices.Clone(t), false
+	}
 }
 
 // Grow returns the table with room for count nodes.

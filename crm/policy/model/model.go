@@ -524,6 +524,10 @@ type Clone struct {
 	ChildID                         string
 	Total                           int  // instances made so far, for the number of the next one
 	PromotionAdded, PromotionMerged bool // once-per-clone marks (docs/policy/placement.md 10)
+
+	// Acting lists, by Node.Index, the instances that have an action other than a probe there. It is made when all actions
+	// exist; nil = not yet, or the instances are groups.
+	Acting [][]*Resource
 }
 
 // Bundle is the part of a resource that only bundles have.

@@ -97,6 +97,40 @@ func (w *Row) Add(n *Node) {
 	w.length++
 }
 
+// Abreast is rows that get their probes together: on the same nodes, with numbers that follow each other. Only the first
+// is written to until End, so that a node costs the same for any number of them. The zero value has no rows.
+type Abreast struct{ rows []*Row }
+
+// Join adds a row and reports whether it fits: it has one probe, which follows that of the row before it on the same node.
+func (a *Abreast) Join(w *Row) bool {
+	if w.length != 1 {
+		return false
+	}
+	if k := len(a.rows); k > 0 && (w.last.node != a.rows[k-1].last.node || w.last.number != a.rows[k-1].last.number+1) {
+		return false
+	}
+	a.rows = append(a.rows, w)
+	return true
+}
+
+// Add adds the probe on n to each row. There must be one.
+func (a *Abreast) Add(n *Node) {
+	a.rows[0].Add(n)
+	a.rows[0].c.store.count += len(a.rows) - 1
+}
+
+// End writes to all rows what was added. None of them may be read or spread before.
+func (a *Abreast) End() {
+	for i := 1; i < len(a.rows); i++ {
+		first, w := a.rows[0], a.rows[i]
+		w.length, w.last, w.earlier = first.length, first.last, slices.Clone(first.earlier)
+		w.last.number += int32(i)
+		for k := range w.earlier {
+			w.earlier[k].number += int32(i)
+		}
+	}
+}
+
 // On reports whether the row has a probe on n.
 func (w *Row) On(n *Node) bool {
 	for i := range w.Len() {

@@ -18,6 +18,9 @@ func (s *scheduler) probes() {
 		return
 	}
 	s.alike = s.probedAlike()
+	s.restricted = slices.ContainsFunc(c.Locations, func(l *model.Location) bool { return l.Discovery == model.DiscoverNever }) ||
+		slices.ContainsFunc(c.Nodes, func(n *model.Node) bool { return n.Kind != model.ClusterNode })
+	var steps []probeStep
 	for _, n := range c.Nodes {
 		if !n.Online {
 			if n.Kind == model.RemoteNode && action.ConnectionState(c, n) == action.StateFailed {
@@ -28,15 +31,54 @@ func (s *scheduler) probes() {
 		if n.Unclean || n.ProbesDisabled {
 			continue
 		}
-		for _, r := range c.Resources {
-			s.probe(r, n)
+		for i := range steps {
+			if step := &steps[i]; step.single != nil {
+				s.probe(step.single, n)
+			} else {
+				step.rows.Add(n)
+			}
 		}
+		if steps == nil { // the first node shows which resources have rows
+			for _, r := range c.Resources {
+				s.probe(r, n)
+			}
+			steps = s.probeSteps(make([]probeStep, 0, 8), c.Resources)
+		}
+	}
+	for i := range steps {
+		steps[i].rows.End()
 	}
 	// Relations between the same actions that share an effect are ignored, so that those of the probes that
 	// also hold the start back had to be written down first.
 	for _, p := range s.probed {
 		s.order(p.r, monitor, p.starting, start, model.Seq)
 	}
+}
+
+// probeStep is a part of what is probed on each node: one resource that has to be asked, or rows that take every node.
+type probeStep struct {
+	single *model.Resource
+	rows   model.Abreast
+}
+
+// probeSteps appends the steps for resources that have been probed on one node.
+func (s *scheduler) probeSteps(steps []probeStep, resources []*model.Resource) []probeStep {
+	for _, r := range resources {
+		last := len(steps) - 1
+		switch {
+		case r.Kind == cib.Group:
+			steps = s.probeSteps(steps, r.Children)
+		case r.Row == nil || slices.Contains(r.Known, true) || !s.everywhere(r):
+			steps = append(steps, probeStep{single: r})
+		case last < 0 || steps[last].single != nil || !steps[last].rows.Join(r.Row):
+			var step probeStep
+			if !step.rows.Join(r.Row) {
+				step.single = r
+			}
+			steps = append(steps, step)
+		}
+	}
+	return steps
 }
 
 // probedAlike reports whether the probes of a resource differ by nothing but their node.
@@ -163,7 +205,7 @@ func (s *scheduler) everywhere(r *model.Resource) bool {
 	if *known == 0 {
 		*known = yes
 		if r.ExclusiveDiscovery || r.Top(false).ExclusiveDiscovery ||
-			slices.ContainsFunc(r.Allowed, func(e model.Entry) bool { return e.Discovery == model.DiscoverNever }) {
+			s.restricted && slices.ContainsFunc(r.Allowed, func(e model.Entry) bool { return e.Discovery == model.DiscoverNever }) {
 			*known = no
 		}
 	}
@@ -196,7 +238,15 @@ func anyActive(r *model.Resource) bool {
 }
 
 func (s *scheduler) probeClone(r *model.Resource, n *model.Node) bool {
-	assign.SortByNumber(r.Children)
+	instances, met := s.instances[r]
+	if !met {
+		assign.SortByNumber(r.Children)
+		if s.instances == nil {
+			s.instances = map[*model.Resource][]*model.Resource{}
+		}
+		instances = probedInstances(r, s.c.NodeCount())
+		s.instances[r] = instances
+	}
 	if r.ExclusiveDiscovery {
 		if e := r.Allowed.At(n); e.Present && e.Discovery != model.DiscoverExclusive {
 			r.Own()[n.Index].Present = false
@@ -212,33 +262,45 @@ func (s *scheduler) probeClone(r *model.Resource, n *model.Node) bool {
 		}
 		return any
 	}
-	if i := probed(r, n); i != nil {
+	if i := instances[n.Index]; i != nil {
 		return s.probe(i, n)
 	}
 	return false
 }
 
-// probed chooses the instance of an anonymous clone that is probed on n.
-func probed(r *model.Resource, n *model.Node) *model.Resource {
-	for _, i := range r.Children {
-		if i.KnownOn(n) {
-			return i
+// probedInstances chooses, by Node.Index, the instance of an anonymous clone that is probed: the first that is known there, else the
+// first that is assigned there, else the first of all.
+func probedInstances(r *model.Resource, nodes int) []*model.Resource {
+	chosen := make([]*model.Resource, nodes)
+	offer := func(node int, i *model.Resource) {
+		if chosen[node] == nil {
+			chosen[node] = i
 		}
-		for _, m := range i.Children {
-			if m.KnownOn(n) {
-				return i
+	}
+	whereKnown := func(part, i *model.Resource) {
+		for node, known := range part.Known {
+			if known {
+				offer(node, i)
 			}
 		}
 	}
 	for _, i := range r.Children {
-		if location(i) == n {
-			return i
+		whereKnown(i, i)
+		for _, m := range i.Children {
+			whereKnown(m, i)
+		}
+	}
+	for _, i := range r.Children {
+		if n := location(i); n != nil {
+			offer(n.Index, i)
 		}
 	}
 	if len(r.Children) > 0 {
-		return r.Children[0]
+		for node := range chosen {
+			offer(node, r.Children[0])
+		}
 	}
-	return nil
+	return chosen
 }
 
 // location is the one node to which a resource is assigned; nil = none, or several.

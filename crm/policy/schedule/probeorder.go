@@ -128,7 +128,7 @@ func (w *restarts) walk(s *scheduler, p, after *model.Action, mark uint32) {
 	}
 	var only *model.Resource
 	paired := r != nil && r.Kind >= cib.Clone && interleave(r)
-	if paired {
+	if paired && p.Resource.Parent != r {
 		only = assign.Compatible(s.c, p.Resource, r, model.RoleUnknown, false)
 	}
 	for i := len(after.After) - 1; i >= 0; i-- {

@@ -1,6 +1,8 @@
 package schedule
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/action"
 	"github.com/quorate/quorate/crm/policy/assign"
@@ -63,6 +65,7 @@ func (s *scheduler) propagate() {
 	}
 	s.orderProbes()
 	c.Arrange()
+	s.listActing()
 	for i := len(c.Actions) - 1; i >= 0; i-- {
 		if a := c.Actions[i]; len(a.Before) > 0 || a.MinCount > 0 {
 			s.update(a)
@@ -76,6 +79,30 @@ func (s *scheduler) propagate() {
 		for j := len(before) - 1; j >= 0; j-- {
 			s.voidInvalid(before[j])
 		}
+	}
+}
+
+// listActing fills Clone.Acting. A clone's flags on a node are asked for once for each of its instances, and without the list each
+// answer would go through all of them.
+func (s *scheduler) listActing() {
+	for _, r := range s.c.All {
+		if r.Kind != cib.Clone || slices.ContainsFunc(r.Children, func(i *model.Resource) bool { return i.Kind != cib.Primitive }) {
+			continue
+		}
+		acting := make([][]*model.Resource, s.c.NodeCount())
+		for k, i := range r.Children {
+			for _, a := range i.Others {
+				if a.Node == nil {
+					continue
+				}
+				if at := &acting[a.Node.Index]; *at == nil {
+					*at = r.Children[k : k+1 : k+1]
+				} else if (*at)[len(*at)-1] != i {
+					*at = append(*at, i)
+				}
+			}
+		}
+		r.Clone.Acting = acting
 	}
 }
 
@@ -152,6 +179,13 @@ func (s *scheduler) update(t *model.Action) {
 // stored as it is looked at.
 func (s *scheduler) look(t *model.Action, row *model.Row) {
 	if t.Resource == nil || t.Resource.Kind == cib.Primitive {
+		return
+	}
+	if clone := t.Resource.Clone; clone != nil && clone.Acting != nil {
+		flagsOf(t, nil) // once is enough, as its instances store nothing
+		for i := row.Len() - 1; i >= 0; i-- {
+			flagsOf(t, row.Node(i))
+		}
 		return
 	}
 	for i := row.Len() - 1; i >= 0; i-- {
@@ -245,6 +279,9 @@ func flagsOf(a *model.Action, n *model.Node) flags {
 	case cib.Group:
 		return groupFlags(a, n)
 	case cib.Clone:
+		if n != nil && r.Clone.Acting != nil {
+			return instanceFlags(a, r.Clone.Acting[n.Index], n)
+		}
 		return instanceFlags(a, r.Children, n)
 	case cib.Bundle:
 		return instanceFlags(a, bundleParts(r, a), n)
@@ -348,6 +385,9 @@ func instanceFlags(a *model.Action, instances []*model.Resource, n *model.Node) 
 		}
 		if of&isRunnable != 0 {
 			runs = true
+		}
+		if clone := a.Resource.Clone; runs && f&isOptional == 0 && clone != nil && clone.Acting != nil {
+			break // no other primitive changes the answer, and only groups store flags when they are asked
 		}
 	}
 	if !runs {

@@ -36,6 +36,9 @@ type scheduler struct {
 	probed    []probedStart
 	starts    []bool  // by Resource.Index: is in probed
 	discovery []uint8 // see everywhere
+
+	restricted bool                                  // some table may say that a resource is never looked for on a node
+	instances  map[*model.Resource][]*model.Resource // by clone, see probedInstances
 }
 
 // Internal writes down the orderings of the configuration in document order, then those implied by the
