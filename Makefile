@@ -16,7 +16,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          crm_simulate crm_standby crm_ticket crm_verify fence_disk crmadmin ha_logger iso8601 pacemakerd stonith_admin
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-lab lab-all test-services test-upgrade test-web check vet lint race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build demo test test-lab lab-all test-services test-upgrade test-web check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -64,6 +64,9 @@ vet:
 
 lint: ## staticcheck, pinned
 	$(GO) run $(STATICCHECK) ./...
+
+vuln: ## known vulnerabilities in what go.mod pins; VULNDB=latest, a folder or a URL takes a newer database
+	@GO='$(GO)' VULNDB='$(VULNDB)' sh .ci/vuln
 
 race: ## the race detector over the packages with goroutines (needs a C compiler)
 	CGO_ENABLED=1 $(GO) test -race ./transport/... ./agents/... ./crm/store/... ./crm/api/... ./crm/daemon/... ./crm/audit/...

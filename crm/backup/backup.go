@@ -35,6 +35,8 @@ import (
 	"time"
 
 	"filippo.io/age"
+
+	"github.com/quorate/quorate/agents/contract"
 )
 
 // Format is what the manifest says first.
@@ -56,6 +58,8 @@ type Manifest struct {
 	Audit map[string]Head `json:"audit,omitempty"`
 	// Missing names stored secrets that the node could not read, as they are for others.
 	Missing []string `json:"missing,omitempty"`
+	// Tested are the results of "crm ra test" on the node.
+	Tested []contract.Report `json:"tested,omitempty"`
 	// Data names the data of resources, which are in files of their own.
 	Data   []Data            `json:"data,omitempty"`
 	Files  map[string]string `json:"files"`  // SHA-256 by name

@@ -446,6 +446,13 @@ func (p *process) backend() server.Backend {
 			}
 			return b.Decisions(ctx, most)
 		},
+		Builds: func(ctx context.Context) ([]api.Build, error) {
+			b, err := with()
+			if err != nil {
+				return nil, err
+			}
+			return b.Builds(ctx)
+		},
 		Secrets: func(ctx context.Context) ([]api.SecretCheck, error) {
 			b, err := with()
 			if err != nil {

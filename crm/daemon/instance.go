@@ -532,6 +532,7 @@ func (d *instance) backend() server.Backend {
 		Decisions:    func(_ context.Context, most int) ([]api.Decision, error) { return d.decisions.newest(most), nil },
 		Audits:       d.past.audits,
 		Secrets:      d.past.secrets,
+		Builds:       d.past.builds,
 		Dump:         d.past.dump,
 		Drill:        d.past.drill,
 		AllDecisions: func(ctx context.Context, most int) ([]api.Decision, error) { return d.past.decisions(ctx, most), nil },

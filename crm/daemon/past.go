@@ -63,6 +63,7 @@ type pastNotice struct {
 	Copy    *copyOffer  `cbor:"11,keyasint,omitempty"`
 	Copies  []byte      `cbor:"12,keyasint,omitempty"` // a copiesAsked as JSON
 	Secrets bool        `cbor:"13,keyasint,omitempty"` // asks which references the member can resolve, []api.SecretCheck
+	Build   bool        `cbor:"20,keyasint,omitempty"` // asks for its api.Build
 }
 
 func newPast(d *instance) *past {
@@ -261,6 +262,8 @@ func (p *past) answer(ctx context.Context, from membership.NodeID, m *pastNotice
 	}
 	if m.Secrets {
 		what = p.secretsHere(ctx)
+	} else if m.Build {
+		what = p.buildHere()
 	} else if m.Links {
 		what = p.own()
 	} else if m.ID == "" {

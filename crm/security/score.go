@@ -22,11 +22,12 @@ type Facts struct {
 	Now      time.Time
 	Metadata verify.Metadata // says which parameters are private; nil = their names alone do
 
-	Backup    time.Time // when the newest backup was made that could be restored; zero = none
-	Forwarded time.Time // when the audit log was last sent elsewhere; zero = never
-	Gone      []string  // services that do not come back when some node is lost
-	Unsure    string    // why nobody can say that; "" = it is known
-	Logs      []string  // what is wrong in the audit logs of the nodes
+	Backup     time.Time // when the newest backup was made that could be restored; zero = none
+	Forwarded  time.Time // when the audit log was last sent elsewhere; zero = never
+	Gone       []string  // services that do not come back when some node is lost
+	Unsure     string    // why nobody can say that; "" = it is known
+	Logs       []string  // what is wrong in the audit logs of the nodes
+	Vulnerable []string  // nodes whose programs have known vulnerabilities
 }
 
 // Finding is the judgement on one practice.
@@ -109,6 +110,9 @@ func roles(f *Facts) []string {
 }
 
 func versions(f *Facts) (wrong []string) {
+	for _, node := range f.Vulnerable {
+		wrong = append(wrong, node+" has known vulnerabilities (crm security vulnerabilities)")
+	}
 	for i := range f.State.Members {
 		if m := &f.State.Members[i]; !m.Removed && m.Feature < command.FeatureLevel {
 			wrong = append(wrong, fmt.Sprintf("%s runs an older version than this node", m.Name))

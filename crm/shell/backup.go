@@ -10,7 +10,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -34,14 +33,14 @@ import (
 func backupLevel() *level {
 	return &level{name: "backup", help: "Backups: one encrypted file from which the cluster can be made again on empty machines.", commands: []*row{
 		{name: "key", args: "FILE", example: "crm backup key backup.key", help: "make a key that opens backups, and print the recipient that belongs to it; keep the file away from the cluster", run: (*Shell).cmdBackupKey},
-		{name: "create", json: true, args: "[--recipient AGE1...]... [--recipients FILE] [--keep N] [--data-time TIME] [--data-size GIB] [FOLDER | --program PROGRAM]", example: "crm backup create --keep 30 /mnt/backup",
+		{name: "create", json: true, args: "[--recipient AGE1...]... [--recipients FILE] [--keep N] [--data-time TIME] [--data-size GIB] [FOLDER | --program PROGRAM [--fetch PROGRAM]]", example: "crm backup create --keep 30 /mnt/backup",
 			help: "write a backup, read it back, restore it in memory, and have that cluster lose each node. The data of resources whose meta-attribute backup names a program in /etc/quorate/backup.d are put beside it, each within an hour and 100 GiB if nothing else is said", run: (*Shell).cmdBackupCreate},
-		{name: "list", json: true, args: "[FOLDER]", example: "crm backup list /mnt/backup", help: "list the backups in a folder", run: (*Shell).cmdBackupList},
-		{name: "verify", json: true, args: "--identity KEYFILE [--signer KEY] FILE", example: "crm backup verify --identity backup.key web-20260301T120000Z.age",
+		{name: "list", json: true, args: "[FOLDER | --fetch PROGRAM]", example: "crm backup list /mnt/backup", help: "list the backups in a folder, or those that a program can fetch: it prints their names, and with a name as argument that file", run: (*Shell).cmdBackupList},
+		{name: "verify", json: true, args: "--identity KEYFILE [--signer KEY] [--fetch PROGRAM] FILE", example: "crm backup verify --identity backup.key web-20260301T120000Z.age",
 			help: "restore a backup in memory, and have that cluster lose each node", run: (*Shell).cmdBackupVerify},
-		{name: "data", args: "--identity KEYFILE [--signer KEY] FILE RESOURCE", example: "crm backup data --identity backup.key web-20260301T120000Z.age db > db.sql",
+		{name: "data", args: "--identity KEYFILE [--signer KEY] [--fetch PROGRAM] FILE RESOURCE", example: "crm backup data --identity backup.key web-20260301T120000Z.age db > db.sql",
 			help: "write the data of a resource, as its program gave them for the backup, to standard output", run: (*Shell).cmdBackupData},
-		{name: "restore", args: "--identity KEYFILE [--signer KEY] [--node NAME] [--link LINK=ADDRESS]... [--yes] [--plan ID] FILE", example: "crm backup restore --identity backup.key web-20260301T120000Z.age",
+		{name: "restore", args: "--identity KEYFILE [--signer KEY] [--fetch PROGRAM] [--node NAME] [--link LINK=ADDRESS]... [--yes] [--plan ID] FILE", example: "crm backup restore --identity backup.key web-20260301T120000Z.age",
 			help: "make the cluster of a backup on this empty machine; in a cluster, make its configuration that of the backup, as a plan", run: (*Shell).cmdBackupRestore},
 	}}
 }
@@ -54,6 +53,7 @@ type backupOptions struct {
 	identities []age.Identity
 	signer     string
 	program    string
+	fetch      string
 	keep       int
 	dataTime   time.Duration
 	dataSize   int64
@@ -117,6 +117,8 @@ func (s *Shell) backupOptions(c *call, known ...string) (*backupOptions, error) 
 			o.signer = value
 		case "--program":
 			o.program = value
+		case "--fetch":
+			o.fetch = value
 		case "--plan":
 			o.id = value
 		case "--data-time":
@@ -198,19 +200,29 @@ func backupsIn(dir string) ([]backupFile, error) {
 	}
 	list := []backupFile{}
 	for _, e := range entries {
-		name, ok := strings.CutSuffix(e.Name(), ".age")
-		at := strings.LastIndexByte(name, '-')
-		if !ok || at < 0 || !e.Type().IsRegular() {
-			continue
-		}
-		made, err := time.Parse(backupTime, name[at+1:])
-		info, ierr := e.Info()
-		if err == nil && ierr == nil {
-			list = append(list, backupFile{File: filepath.Join(dir, e.Name()), Cluster: name[:at], Time: made, Bytes: info.Size()})
+		b, ok := namedBackup(filepath.Join(dir, e.Name()))
+		if info, err := e.Info(); ok && err == nil && e.Type().IsRegular() {
+			b.Bytes = info.Size()
+			list = append(list, b)
 		}
 	}
+	return oldestFirst(list), nil
+}
+
+// namedBackup reads what the name of a file says, if it is that of a backup.
+func namedBackup(file string) (backupFile, bool) {
+	name, ok := strings.CutSuffix(filepath.Base(file), ".age")
+	at := strings.LastIndexByte(name, '-')
+	if !ok || at < 0 {
+		return backupFile{}, false
+	}
+	made, err := time.Parse(backupTime, name[at+1:])
+	return backupFile{File: file, Cluster: name[:at], Time: made}, err == nil
+}
+
+func oldestFirst(list []backupFile) []backupFile {
 	slices.SortStableFunc(list, func(a, b backupFile) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.File, b.File)) })
-	return list, nil
+	return list
 }
 
 // backupFolder is where backups are, unless another folder is named.
@@ -225,12 +237,17 @@ func (s *Shell) backupFolder(rest []string) string {
 }
 
 func (s *Shell) cmdBackupList(c *call) error {
-	if err := c.want(0, 1); err != nil {
+	o, err := s.backupOptions(c, "--fetch")
+	if err != nil {
 		return err
 	}
-	dir := s.backupFolder(c.args)
-	list, err := backupsIn(dir)
-	if errors.Is(err, fs.ErrNotExist) {
+	if n := len(o.planOptions.rest); n > 1 || n == 1 && o.fetch != "" {
+		return c.usage("one folder, or one program")
+	}
+	var list []backupFile
+	if dir := s.backupFolder(o.planOptions.rest); o.fetch != "" {
+		list, err = backupsBehind(c.ctx, o.fetch)
+	} else if list, err = backupsIn(dir); errors.Is(err, fs.ErrNotExist) {
 		return hint(fmt.Errorf("there is no folder %s", dir), "crm backup create %s", dir)
 	}
 	if err != nil {
@@ -311,6 +328,9 @@ func (s *Shell) backupContent(ctx context.Context, open *sealed.Key) (*backup.Co
 		}
 		c.Secrets = append(c.Secrets, one)
 	}
+	if c.Tested, err = s.storedReports(); err != nil {
+		return nil, err
+	}
 	files := []string{"quorated.toml", "backup-recipients"}
 	sources, err := dataSources(st)
 	if err != nil {
@@ -359,12 +379,15 @@ type backupView struct {
 }
 
 func (s *Shell) cmdBackupCreate(c *call) error {
-	o, err := s.backupOptions(c, "--recipient", "--recipients", "--keep", "--program", "--data-time", "--data-size")
+	o, err := s.backupOptions(c, "--recipient", "--recipients", "--keep", "--program", "--fetch", "--data-time", "--data-size")
 	if err != nil {
 		return err
 	}
 	if len(o.planOptions.rest) > 1 || len(o.planOptions.rest) == 1 && o.program != "" {
 		return c.usage("one folder, or one program")
+	}
+	if o.fetch != "" && o.program == "" {
+		return c.usage("--fetch reads back what --program has stored")
 	}
 	if len(o.recipients) == 0 {
 		text, err := os.ReadFile(s.recipientsFile())
@@ -402,7 +425,9 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 	}
 	data := buf.Bytes()
 	if o.program != "" {
-		err = pipeBackup(c.ctx, o.program, name, &buf)
+		if err = pipeBackup(c.ctx, o.program, name, &buf); err == nil && o.fetch != "" {
+			data, err = o.source(c.ctx).all(name)
+		}
 	} else if err = putFile(name, &buf); err == nil {
 		data, err = os.ReadFile(name)
 	} else {
@@ -415,13 +440,13 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 	}
 	back, err := backup.Read(bytes.NewReader(data), again)
 	if err != nil {
-		return fmt.Errorf("%s was written and cannot be read back: %w", name, err)
+		return failf("bad-backup", "%s was written and cannot be read back: %w", name, err)
 	}
 	if err := s.tryBackup(c, back, name); err != nil {
 		return errors.Join(err, missing)
 	}
-	if o.program == "" {
-		if err := checkData(back, name, nil); err != nil {
+	if o.program == "" || o.fetch != "" {
+		if err := checkData(o.source(c.ctx), back, name, nil); err != nil {
 			return errors.Join(err, missing)
 		}
 	}
@@ -483,17 +508,6 @@ func putFile(name string, data io.Reader) error {
 			return fmt.Errorf("%s is there already: another backup was made in this second", name)
 		}
 		return os.Rename(f.Name(), name) // a file system without links
-	}
-	return nil
-}
-
-// pipeBackup gives a backup to a program, on standard input, with its name as argument.
-func pipeBackup(ctx context.Context, program, name string, data io.Reader) error {
-	cmd := exec.CommandContext(ctx, program, name)
-	cmd.Stdin = data
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("%s did not take the backup: %w: %s", program, err, strings.TrimSpace(string(out[max(0, len(out)-1000):])))
 	}
 	return nil
 }
@@ -571,7 +585,11 @@ func (s *Shell) openBackup(c *call, o *backupOptions) (*backup.Content, string, 
 	if len(o.identities) == 0 {
 		return nil, "", c.usage("--identity is missing: the file with the key that \"crm backup key\" made")
 	}
-	data, err := s.readInput(rest[0])
+	read := s.readInput
+	if o.fetch != "" {
+		read = o.source(c.ctx).all
+	}
+	data, err := read(rest[0])
 	if err != nil {
 		return nil, "", err
 	}
@@ -586,7 +604,7 @@ func (s *Shell) openBackup(c *call, o *backupOptions) (*backup.Content, string, 
 }
 
 func (s *Shell) cmdBackupVerify(c *call) error {
-	o, err := s.backupOptions(c, "--identity", "--signer")
+	o, err := s.backupOptions(c, "--identity", "--signer", "--fetch")
 	if err != nil {
 		return err
 	}
@@ -597,11 +615,11 @@ func (s *Shell) cmdBackupVerify(c *call) error {
 	if err := s.tryBackup(c, b, name); err != nil {
 		return err
 	}
-	return checkData(b, name, o.identities)
+	return checkData(o.source(c.ctx), b, name, o.identities)
 }
 
 func (s *Shell) cmdBackupRestore(c *call) error {
-	o, err := s.backupOptions(c, "--identity", "--signer", "--node", "--link", "--yes", "--plan")
+	o, err := s.backupOptions(c, "--identity", "--signer", "--fetch", "--node", "--link", "--yes", "--plan")
 	if err != nil {
 		return err
 	}
@@ -625,7 +643,7 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 		if err := s.refound(c, cl, o, b, t); err != nil {
 			return err
 		}
-		defer s.sayData(b, name)
+		defer s.sayData(o, b, name)
 		return s.putSecrets(c, cl, b)
 	}
 	base, err := s.load(c.ctx)
@@ -654,7 +672,7 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 	if now, err := s.load(c.ctx); err != nil || len(p.changes) > 0 && now.State.Revision == base.State.Revision {
 		return err // a person said no
 	}
-	defer s.sayData(b, name)
+	defer s.sayData(o, b, name)
 	return s.putSecrets(c, cl, b)
 }
 
@@ -684,6 +702,11 @@ func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.
 		}
 		if !s.confirm(question) {
 			return nil
+		}
+	}
+	for _, r := range b.Tested { // else require-tested would keep the services from starting
+		if err := s.storeReport(r); err != nil {
+			return err
 		}
 	}
 	anew := false

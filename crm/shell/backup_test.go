@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -94,6 +95,7 @@ func TestBackup_Data(t *testing.T) {
 	if want := (api.DumpRequest{Node: "n1", Resource: "db", Program: "dump", Most: 2 << 30, Time: 5 * time.Minute}); len(asked) != 4 || asked[0] != want || asked[3].ID != "7" {
 		t.Errorf("asked %+v, want %+v first", asked, want)
 	}
+	throughPrograms(t, crm, identity, text)
 	files, err := backupsIn(dir)
 	if err != nil || len(files) != 1 {
 		t.Fatalf("backups: %v, %v", files, err)
@@ -213,5 +215,35 @@ func TestDropUnfinished(t *testing.T) {
 	left, err := os.ReadDir(dir)
 	if err != nil || len(left) != 2 || left[0].Name() != ".backup-2" {
 		t.Errorf("left are %v, %v", left, err)
+	}
+}
+
+// throughPrograms stores a backup with the data of db by one program, and gets all back by another.
+func throughPrograms(t *testing.T, crm func(int, ...string) string, identity, recipient string) {
+	dir := t.TempDir()
+	program := func(name, text string) string {
+		// By another process: a file that this one has open for writing while it forks cannot be run.
+		if err := exec.Command("sh", "-c", `printf %s "$1" >"$0" && chmod 755 "$0"`, filepath.Join(dir, name), "#!/bin/sh\ncd "+dir+"\n"+text).Run(); err != nil {
+			t.Fatal(err)
+		}
+		return filepath.Join(dir, name)
+	}
+	put, get := program("put", `cat >"$1"`), program("get", `[ $# = 1 ] || exec ls; exec cat "$1"`)
+	crm(0, "backup", "create", "--recipient", recipient, "--program", put, "--fetch", get)
+	words := strings.Fields(crm(0, "backup", "list", "--fetch", get))
+	name := words[len(words)-1]
+	crm(0, "backup", "verify", "--identity", identity, "--fetch", get, name)
+	crm(0, "backup", "restore", "--yes", "--identity", identity, "--fetch", get, name)
+	if out := crm(0, "backup", "data", "--identity", identity, "--fetch", get, name, "db"); out != "rows\n" {
+		t.Errorf("fetched data: %q", out)
+	}
+	for want, text := range map[string]string{"store is down": "echo store is down >&2; exit 1", "not as it was written": `cat "$1"; case $1 in *.data.*) echo; esac`,
+		"has changed": `cat "$1"; case $1 in *.data.*) mkdir once || echo; esac`} {
+		if out := crm(1, "backup", "data", "--identity", identity, "--fetch", program("bad", text), name, "db"); !strings.Contains(out, want) || strings.Contains(out, "rows") {
+			t.Errorf("want %q:\n%s", want, out)
+		}
+	}
+	if out := crm(1, "backup", "create", "--recipient", recipient, "--program", program("cut", `head -c -1 >"$1"`), "--fetch", get); !strings.Contains(out, "cannot be read back") {
+		t.Errorf("a store that loses a byte:\n%s", out)
 	}
 }

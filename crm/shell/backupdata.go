@@ -1,6 +1,8 @@
 package shell
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -9,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -127,6 +128,9 @@ func (s *Shell) takeData(ctx context.Context, o *backupOptions, b *backup.Conten
 		} else {
 			err = putFile(filepath.Join(filepath.Dir(name), d.File), in)
 		}
+		if err == nil && (r.last == nil || !r.last.Ended) {
+			err = failf("program-failed", "%s ended before it had read them all", o.program)
+		}
 		if err != nil {
 			fail(err)
 			continue
@@ -141,50 +145,69 @@ func (s *Shell) takeData(ctx context.Context, o *backupOptions, b *backup.Conten
 }
 
 // checkData compares the data beside a backup with what its manifest says. With identities they are also opened, to their end.
-func checkData(b *backup.Content, name string, identities []age.Identity) error {
+func checkData(from fetchFunc, b *backup.Content, name string, identities []age.Identity) error {
 	var bad errorList
 	for _, d := range b.Data {
-		if err := checkOne(&d, filepath.Join(filepath.Dir(name), d.File), identities); err != nil {
+		path := filepath.Join(filepath.Dir(name), d.File)
+		if err := from(path, func(r io.Reader) error { return copyData(io.Discard, r, &d, identities) }); err != nil {
 			bad.errs = append(bad.errs, fmt.Errorf("the data of %s: %w", d.Resource, err))
 		}
 	}
 	if len(bad.errs) == 0 {
 		return nil
 	}
-	return &bad
+	return coded("bad-backup", &bad, "")
 }
 
-func checkOne(d *backup.Data, path string, identities []age.Identity) error {
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is missing", path)
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close()
+// copyData reads a file of data to its end and compares it with the manifest. With identities it writes what is in it.
+func copyData(to io.Writer, file io.Reader, d *backup.Data, identities []age.Identity) error {
 	sum := sha256.New()
-	in := io.TeeReader(f, sum)
+	in := io.TeeReader(file, sum)
 	if len(identities) > 0 {
 		plain, err := age.Decrypt(in, identities...)
 		if err != nil {
-			return fmt.Errorf("%s: %w", path, err)
+			return failf("bad-backup", "%s: %w", d.File, err)
 		}
-		if _, err := io.Copy(io.Discard, plain); err != nil {
-			return fmt.Errorf("%s is damaged or cut off: %w", path, err)
+		if _, err := io.Copy(to, plain); holds[*fs.PathError](err) {
+			return err
+		} else if err != nil {
+			return failf("bad-backup", "%s is damaged or cut off: %w", d.File, err)
 		}
 	}
 	if _, err := io.Copy(io.Discard, in); err != nil {
 		return err
 	}
 	if hex.EncodeToString(sum.Sum(nil)) != d.SHA256 {
-		return fmt.Errorf("%s is not as it was written", path)
+		return failf("bad-backup", "%s is not as it was written", d.File)
+	}
+	return nil
+}
+
+// giveData writes nothing before all is known to be right. The data may be larger than the free disk, so they are read twice. The
+// second time they must begin alike: the header of age holds the key that proves each later piece.
+func giveData(to io.Writer, from fetchFunc, path string, d *backup.Data, identities []age.Identity) error {
+	const header = 1 << 20
+	var first []byte
+	for _, keys := range [][]age.Identity{nil, identities} {
+		err := from(path, func(r io.Reader) error {
+			in := bufio.NewReaderSize(r, header)
+			begin, _ := in.Peek(header) // the file may be shorter
+			if keys == nil {
+				first = bytes.Clone(begin)
+			} else if !bytes.Equal(first, begin) {
+				return failf("bad-backup", "%s has changed while it was read", path)
+			}
+			return copyData(to, in, d, keys)
+		})
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
 func (s *Shell) cmdBackupData(c *call) error {
-	o, err := s.backupOptions(c, "--identity", "--signer")
+	o, err := s.backupOptions(c, "--identity", "--signer", "--fetch")
 	if err != nil {
 		return err
 	}
@@ -201,25 +224,14 @@ func (s *Shell) cmdBackupData(c *call) error {
 	if at < 0 {
 		return hint(fmt.Errorf("%s has no data of %s", name, resource), "a resource has data in the backups that are made while its meta-attribute %s names a program", metaBackup)
 	}
-	path := filepath.Join(filepath.Dir(name), b.Data[at].File)
-	if err := checkOne(&b.Data[at], path, nil); err != nil {
-		return err
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	plain, err := age.Decrypt(f, o.identities...)
-	if err != nil {
-		return fmt.Errorf("%s: %w", path, err)
-	}
-	_, err = io.Copy(s.cfg.Out, plain)
-	return err
+	return giveData(s.cfg.Out, o.source(c.ctx), filepath.Join(filepath.Dir(name), b.Data[at].File), &b.Data[at], o.identities)
 }
 
 // sayData says how the data of services come back.
-func (s *Shell) sayData(b *backup.Content, name string) {
+func (s *Shell) sayData(o *backupOptions, b *backup.Content, name string) {
+	if o.fetch != "" {
+		name = "--fetch " + o.fetch + " " + name
+	}
 	for _, d := range b.Data {
 		s.printf("Data of %s (%s, taken on %s) are in %s. Where %s runs:\n  crm backup data --identity KEYFILE %s %s | %s restore\n", d.Resource, mebibytes(d.Bytes), d.Node, d.File, d.Resource,
 			name, d.Resource, filepath.Join(s.folder("etc"), dataPrograms, d.Program))

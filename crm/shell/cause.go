@@ -16,6 +16,19 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
+// codedError is an error with a code and no hint of its own.
+type codedError struct {
+	error
+	code string
+}
+
+func (f *codedError) Unwrap() error { return f.error }
+
+// failf is fmt.Errorf with a code of codes.go.
+func failf(code, format string, args ...any) error {
+	return &codedError{fmt.Errorf(format, args...), code}
+}
+
 // notFound says that something which was named is not there.
 func notFound(format string, args ...any) error {
 	return coded(api.CodeNotFound, fmt.Errorf(format, args...), "")
@@ -33,6 +46,9 @@ func causeOf(err error) string {
 	}
 	if e, ok := errors.AsType[*client.Error](err); ok && findCode(e.Reply.Code) != nil {
 		return e.Reply.Code
+	}
+	if f, ok := errors.AsType[*codedError](err); ok {
+		return f.code
 	}
 	switch {
 	case holds[*usageError](err):

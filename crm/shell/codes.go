@@ -110,6 +110,10 @@ var errorCodes = []errorCode{
 	{"unhealthy", "Something is wrong with nodes, links, keys, clocks or the disk: each has a line above.", "`crm top` says what to do about each.", nil},
 	{"bad-backup", "The backup cannot be used: the key is another one, the file is damaged, or somebody else has signed it.", "`crm backup list` lists older ones; `crm backup verify` tries one.", nil},
 
+	{"vulnerable", "A node runs programs that were built with a version of Go or of a library that has a known vulnerability. The faulty code may be unused.", "Install a build with the fixed version, node by node: `crm cluster upgrade`.", nil},
+	{"no-vulndb", "There is no usable copy of the Go vulnerability database, and nodes fetch nothing by themselves.", "Unpack https://vuln.go.dev/vulndb.zip into /var/lib/quorate/vulndb, and renew it regularly.", nil},
+	{"program-failed", "Another program that the command needs is missing or has failed.", "The message has its last words. Run it by hand to see more.", nil},
+
 	// What causeOf finds by the type of an error.
 	{"bad-usage", "The command lacks a word, or has one that it does not take. Nothing was done.", "`crm help LEVEL COMMAND` shows its form and an example.", nil},
 	{"bad-text", "A statement or a file cannot be understood at the place that is named.", "`crm configure help STATEMENT` shows the form of each.", nil},

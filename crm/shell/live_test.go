@@ -99,6 +99,9 @@ func newCluster(t testing.TB) *cluster {
 		Run:   func(_ context.Context, r api.RunRequest, _ string) (api.RunReply, error) { return c.run(r) },
 		Dump:  func(_ context.Context, r api.DumpRequest, _ string) (api.DumpReply, error) { return c.dump(r) },
 		Drill: func(_ context.Context, r api.DrillRequest, _ string) (api.DrillReply, error) { return c.drill(r) },
+		Builds: func(context.Context) ([]api.Build, error) {
+			return []api.Build{{Node: "n1", Modules: []string{"example.com/m@v1.2.0"}}}, nil
+		},
 		Secrets: func(context.Context) ([]api.SecretCheck, error) {
 			return []api.SecretCheck{{Reference: "ref:consul:db", Node: "n1"}, {Reference: "ref:consul:gone", Node: "n1", Error: "no such secret"}}, nil
 		},

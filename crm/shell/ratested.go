@@ -42,6 +42,9 @@ func (s *Shell) storeReport(r contract.Report) error {
 	if _, err := os.Stat(s.folder("var")); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+	if !r.Valid() {
+		return failf("bad-text", "the report of a test of %q is damaged", r.Agent)
+	}
 	r.Steps = slices.Clone(r.Steps)
 	for i := range r.Steps {
 		r.Steps[i].Detail = ""

@@ -19,6 +19,8 @@ import (
 func securityLevel() *level {
 	return &level{name: "security", help: "How safe the cluster is, and rules for programs that watch its files.", commands: []*row{
 		{name: "score", json: true, help: "judge the running cluster by ten practices: what is wrong, why it matters, and the command that mends it; the exit code says whether all is well", run: (*Shell).cmdScore},
+		{name: "vulnerabilities", json: true, args: "[--db FOLDER]", example: "crm security vulnerabilities --db /srv/vulndb", run: (*Shell).cmdVulnerabilities,
+			help: "list the version of each node and its known vulnerabilities, by a copy of the Go vulnerability database (default /var/lib/quorate/vulndb); exit code 1 if there are any, or a node was not checked"},
 		{name: "rules", args: "--format auditd|tripwire|wazuh|wazuh-agent", example: "crm security rules --format auditd > /etc/audit/rules.d/quorate.rules",
 			help: "print rules that notice changes of the installed programs, agents, keys and configuration", run: (*Shell).cmdRules},
 	}}
@@ -63,6 +65,13 @@ func (s *Shell) cmdScore(c *call) error {
 	}
 	for _, text := range silent {
 		s.warn("the audit log of %s", text)
+	}
+	if _, err := os.Stat(s.vulnerabilityFolder()); err == nil {
+		if v, err := s.vulnerabilities(c.ctx, s.vulnerabilityFolder()); err != nil {
+			s.warn("vulnerabilities are not looked up: %v", err)
+		} else {
+			f.Vulnerable = v.affected()
+		}
 	}
 	list := security.Score(f)
 	good := 0

@@ -79,6 +79,7 @@ func newFixture(t *testing.T) *fixture {
 		Audits:    func(context.Context, audit.Query) ([]audit.Answer, error) { return nil, nil },
 		Dump:      func(context.Context, api.DumpRequest, string) (api.DumpReply, error) { return api.DumpReply{}, nil },
 		Secrets:   func(context.Context) ([]api.SecretCheck, error) { return nil, nil },
+		Builds:    func(context.Context) ([]api.Build, error) { return nil, nil },
 		Drill:     func(context.Context, api.DrillRequest, string) (api.DrillReply, error) { return api.DrillReply{}, nil },
 		SignOn:    func(api.Client, uint64) (<-chan api.Message, func()) { return nil, func() {} },
 		Clients:   func() []api.Client { return nil },
@@ -162,7 +163,7 @@ func TestAccess_EachEndpoint(t *testing.T) {
 	allowed := map[string]string{
 		api.PathState: "monitor reader operator fencer admin security", api.PathCIB: "monitor reader operator fencer admin security", api.PathEvents: "monitor reader operator fencer admin security",
 		api.PathLocal: "monitor reader operator fencer admin security", api.PathFigures: "monitor reader operator fencer admin security", api.PathToken: "security", api.PathAudits: "security", api.PathStop: "admin", api.PathRecover: "admin",
-		api.PathInit: "", api.PathJoin: "", api.PathMetadata: "reader admin", api.PathAgents: "reader admin", api.PathRun: "admin", api.PathAlert: "admin", api.PathDump: "admin", api.PathSecrets: "admin", api.PathDrill: "fencer admin",
+		api.PathInit: "", api.PathJoin: "", api.PathMetadata: "reader admin", api.PathAgents: "reader admin", api.PathRun: "admin", api.PathAlert: "admin", api.PathDump: "admin", api.PathSecrets: "admin", api.PathBuilds: "reader operator admin security", api.PathDrill: "fencer admin",
 		api.PathRevision: "reader operator admin security", api.PathDecision: "reader operator admin security", api.PathInput: "reader operator admin security",
 		api.PathAccess:  "monitor reader operator fencer admin security nobody",
 		api.PathPropose: "", // see TestAccess_EachEntry

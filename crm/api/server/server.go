@@ -87,6 +87,8 @@ type Backend struct {
 	Decisions func(ctx context.Context, most int) ([]api.Decision, error)
 	// Secrets has all nodes try the references of the configuration.
 	Secrets func(ctx context.Context) ([]api.SecretCheck, error)
+	// Builds says what the programs of the nodes are made of.
+	Builds func(ctx context.Context) ([]api.Build, error)
 	// Audits asks the audit logs of all nodes.
 	Audits func(ctx context.Context, q audit.Query) ([]audit.Answer, error)
 	// AllDecisions lists also what others decided.
@@ -158,7 +160,7 @@ func New(cfg Config) (*Server, error) {
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), began: time.Now(), connections: usage{perUser: maxPerUser, all: maxConnections}, streams: usage{perUser: maxStreams, all: maxConnections}}
 	handlers := map[string]handler{
 		api.PathState: s.state, api.PathCIB: s.cib, api.PathLocal: s.local, api.PathPropose: s.propose,
-		api.PathToken: s.token, api.PathStop: s.stop, api.PathRecover: s.recover, api.PathRun: s.run, api.PathAlert: s.alert, api.PathFigures: s.figures, api.PathAudits: s.audits, api.PathDump: s.dump, api.PathSecrets: s.secrets, api.PathDrill: s.drill, api.PathInit: s.init, api.PathJoin: s.join,
+		api.PathToken: s.token, api.PathStop: s.stop, api.PathRecover: s.recover, api.PathRun: s.run, api.PathAlert: s.alert, api.PathFigures: s.figures, api.PathAudits: s.audits, api.PathDump: s.dump, api.PathSecrets: s.secrets, api.PathBuilds: s.builds, api.PathDrill: s.drill, api.PathInit: s.init, api.PathJoin: s.join,
 		api.PathMetadata: s.metadata, api.PathAgents: s.agents, api.PathDecision: s.decisions, api.PathInput: s.input, api.PathEvents: s.events, api.PathRevision: s.revision,
 		api.PathAccess: s.access,
 	}
