@@ -435,6 +435,7 @@ type PeerLink struct {
 	Latency time.Duration `json:"latency"`
 	Loss    float64       `json:"loss"` // 0 to 1
 	InUse   bool          `json:"in_use,omitempty"`
+	MTU     int           `json:"mtu,omitempty"` // of the way there, as the kernel knows it
 }
 
 // Row is one row of the connectivity matrix: whom a node hears.

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -39,6 +40,16 @@ type Answer struct {
 	Newest *Head `json:"newest,omitempty"`
 	// Keeper is the node that answers from its copy of the log; "" = the node itself does.
 	Keeper string `json:"keeper,omitempty"`
+	// Former is the id that the node had, if it was removed and its name was given to another one; else 0.
+	Former uint16 `json:"former,omitempty"`
+}
+
+// Label is the name of the node, with its id behind it where that tells it from a later one.
+func (a *Answer) Label() string {
+	if a.Former != 0 {
+		return fmt.Sprintf("%s#%d", a.Node, a.Former)
+	}
+	return a.Node
 }
 
 // Halve leaves out the older half of the records, for an answer that is too large.

@@ -418,7 +418,7 @@ type LinkSettings struct {
 	Name     string
 	Priority int // higher is preferred for streams; default 0
 	Disabled bool
-	Purpose  string `cbor:",omitempty" json:",omitempty" level:"2"` // "", LinkCluster, LinkHeartbeat or LinkAPI
+	Purpose  string `cbor:",omitempty" json:",omitempty" level:"2"` // "", LinkCluster, LinkHeartbeat, LinkAPI or LinkFencing
 }
 
 // TimingSettings are the timings of the failure detector. Profile "" = default. A non-zero field

@@ -7,6 +7,7 @@ const (
 	LinkCluster   = "cluster"   // heartbeats and the log; the same as none
 	LinkHeartbeat = "heartbeat" // heartbeats; the log only while it has no better way, as a node that is heard and cannot be written to would be fenced
 	LinkAPI       = "api"       // clients on other machines, and nothing between nodes
+	LinkFencing   = "fencing"   // the way to fence devices; nothing listens on it
 )
 
 // maxLinkPriority bounds the priority of a link in both directions.
@@ -21,7 +22,9 @@ func (c *ClusterSettings) Link(name string) LinkSettings {
 }
 
 // Joins reports whether nodes talk to each other on the link.
-func (l LinkSettings) Joins() bool { return !l.Disabled && l.Purpose != LinkAPI }
+func (l LinkSettings) Joins() bool {
+	return !l.Disabled && l.Purpose != LinkAPI && l.Purpose != LinkFencing
+}
 
 // Rank orders links that are equally healthy: the log takes the highest.
 func (l LinkSettings) Rank() int {

@@ -1,7 +1,6 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
 	"net/netip"
 	"slices"
@@ -51,8 +50,8 @@ func (d *instance) apiAddresses(s *command.State) []netip.AddrPort {
 		return list
 	}
 	for _, l := range s.Document.Config.Node(d.name).Links {
-		a, err := netip.ParseAddr(cmp.Or(d.config.Bind[l.Link], l.Address))
-		if link := s.Document.Config.Cluster.Link(l.Link); err == nil && !a.Unmap().IsUnspecified() && link.Purpose == cib.LinkAPI && !link.Disabled {
+		a, _ := d.config.bound(l) // crm cluster health tells
+		if link := s.Document.Config.Cluster.Link(l.Link); a.IsValid() && !a.Unmap().IsUnspecified() && link.Purpose == cib.LinkAPI && !link.Disabled {
 			list = append(list, netip.AddrPortFrom(a, api.RemotePort))
 		}
 	}

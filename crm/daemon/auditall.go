@@ -74,7 +74,7 @@ func (p *past) audits(ctx context.Context, q audit.Query) ([]audit.Answer, error
 		out = append(out, copies...)
 	}
 	slices.SortStableFunc(out, func(a, b audit.Answer) int {
-		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Keeper, b.Keeper))
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.Former, b.Former), cmp.Compare(a.Keeper, b.Keeper))
 	})
 	return out, nil
 }

@@ -191,6 +191,9 @@ func (c *auditCopies) ask(ctx context.Context, question []byte) ([]byte, error) 
 		if a.Keeper = c.d.name; q.Verify && a.Bad == "" && contradiction != "" && !m.Removed {
 			a.Bad = fmt.Sprintf("in the log of %s, %s; what it had before is in %s", m.Name, contradiction, x.Dir)
 		}
+		if m.Removed && slices.ContainsFunc(s.Members, func(o command.Member) bool { return o.Name == m.Name && o.Joined > m.Joined }) {
+			a.Former = m.NodeID
+		}
 		out = append(out, a)
 	}
 	for {

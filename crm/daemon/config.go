@@ -71,7 +71,7 @@ type Config struct {
 	// ToolDir has crm under the names of the tools that agents call; "" = libexec/quorate beside the folder of quorated, or /usr/sbin
 	// when there is none.
 	ToolDir string `toml:"tool-dir"`
-	// Bind maps a link's name to the address to listen on, where it differs from the node's address on it
+	// Bind maps a link's name to the address or interface to listen on, where it differs from the node's address on it
 	// (behind address translation).
 	Bind map[string]string `toml:"bind"`
 	// APIListen are the addresses with ports on which clients on other machines are served, over TLS with certificates; none = they are not.

@@ -137,11 +137,7 @@ func (n *network) addresses(names []string) (links map[membership.LinkID]netip.A
 				all = false
 				continue
 			}
-			address := l.Address
-			if bind, ok := n.d.config.Bind[l.Link]; ok {
-				address = bind
-			}
-			if a, err := netip.ParseAddr(address); err == nil {
+			if a, _ := n.d.config.bound(l); a.IsValid() {
 				links[membership.LinkID(at)] = a.Unmap().WithZone("")
 			}
 		}

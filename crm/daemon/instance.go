@@ -626,13 +626,13 @@ func (d *instance) recover(ctx context.Context, r api.RecoverRequest, actor stri
 // local tells what this node sees.
 func (d *instance) local() api.Local {
 	out := api.Local{Version: version.Version, Node: d.name, ClusterID: string(d.id.Cluster), Started: d.started.UTC()}
-	var alerts []cib.Alert
+	config := &cib.Configuration{}
 	done := make(chan struct{})
 	ok := d.loop.post(func() {
 		defer close(done)
 		n := d.loop.n
 		s := n.State()
-		alerts = s.Document.Config.Alerts
+		config = &s.Document.Config
 		role := n.Role()
 		out.Cluster, out.Applied, out.Term, out.RaftID = s.ClusterName(), s.Index, role.Term, uint64(n.Hello().ID)
 		if m := s.MemberByRaftID(uint64(role.Leader)); m != nil {
@@ -681,7 +681,8 @@ func (d *instance) local() api.Local {
 	}
 	out.Lost = d.timings.away()
 	d.net.describe(&out)
-	d.health(&out, alerts, time.Now())
+	d.routes(&out, config)
+	d.health(&out, config.Alerts, time.Now())
 	return out
 }
 

@@ -183,7 +183,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	}}
 	serving = true
 	if err := notify("READY=1"); err != nil {
-		log.Warn("ready", "error", err)
+		log.Warn("systemd is not told of the start", "error", err)
 	}
 	for again := true; again; {
 		stopRemoved(ctx, p, run, keeper, log)
@@ -195,7 +195,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		err = &ConfigError{cfg.fenced(ctx, end.Code == exitPanic, run, launcher, keeper, log)}
 	}
 	if err := notify("STOPPING=1"); err != nil {
-		log.Warn("stopping", "error", err)
+		log.Warn("systemd is not told of the stop", "error", err)
 	}
 	if _, aerr := auditLog.Append("daemon-stop", map[string]any{"pid": os.Getpid()}, true); aerr != nil {
 		log.Error("audit log", "error", aerr)
@@ -483,6 +483,6 @@ func runnerKey(name string, draw func() ([]byte, error)) ([]byte, error) {
 }
 
 func newLogger(name string, cfg *Config) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(cfg.LogLevel), Output: newEchoes(os.Stderr),
-		TimeFormat: "2006-01-02T15:04:05.000Z07:00"})
+	return codedLogger{hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(cfg.LogLevel), Output: newEchoes(os.Stderr),
+		TimeFormat: "2006-01-02T15:04:05.000Z07:00"})}
 }

@@ -94,6 +94,14 @@ func LintRules() (names []string) {
 	return names
 }
 
+// Weaknesses describes all that Lint can find.
+func Weaknesses() (list []Weakness) {
+	for _, l := range lints {
+		list = append(list, Weakness{Rule: l.rule, Severity: l.severity, Why: l.why, Mend: l.mend})
+	}
+	return list
+}
+
 func when(is bool, text string) []string {
 	if is {
 		return []string{text}

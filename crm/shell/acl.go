@@ -113,7 +113,7 @@ func (s *Shell) cmdACLTest(c *call) error {
 	a := reply.Answer
 	what := strings.TrimSpace(a.Verb + " " + a.Object)
 	if !a.Allowed {
-		return fmt.Errorf("no, %s: %s", what, a.Rule)
+		return failf("denied", "no, %s: %s", what, a.Rule)
 	}
 	s.printf("yes, %s: %s\n", what, a.Rule)
 	return nil

@@ -76,7 +76,7 @@ func (s *Shell) cmdAlertTest(c *call) error {
 		}
 	}
 	if failed > 0 {
-		return fmt.Errorf("%d of %d calls failed", failed, len(reply.Runs))
+		return failf("agent-failed", "%d of %d calls failed", failed, len(reply.Runs))
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (s *Shell) readConfig(ctx context.Context, name string) (*cib.Document, err
 			s.warn("%s: folders in a folder are not read", filepath.Join(name, sub))
 		}
 		if len(files) == 0 {
-			return nil, fmt.Errorf("%s holds no .toml file", name)
+			return nil, failf("bad-file", "%s holds no .toml file", name)
 		}
 		sort.Strings(files)
 		out := &cib.Document{}
@@ -50,7 +50,7 @@ func (s *Shell) readConfig(ctx context.Context, name string) (*cib.Document, err
 			}
 			for _, c := range cib.Diff(&cib.Document{}, doc) {
 				if other := from[c.Key()]; other != "" {
-					return nil, fmt.Errorf("%s: %s stands in %s already; an object belongs into one file of the folder", f, strings.TrimSpace(c.Key()), other)
+					return nil, failf("bad-text", "%s: %s stands in %s already; an object belongs into one file of the folder", f, strings.TrimSpace(c.Key()), other)
 				}
 				from[c.Key()] = f
 			}
@@ -353,7 +353,7 @@ func (s *Shell) cmdImport(c *call) error {
 		return err
 	}
 	if !strings.HasPrefix(strings.TrimSpace(string(data)), "<") {
-		return fmt.Errorf("%s is no XML, and import takes a CIB of Pacemaker; \"crm apply\" takes the other forms", c.args[0])
+		return failf("bad-text", "%s is no XML, and import takes a CIB of Pacemaker; \"crm apply\" takes the other forms", c.args[0])
 	}
 	doc, problems, err := cibxml.Read(data)
 	if err != nil {

@@ -53,7 +53,7 @@ func (s *Shell) attributeCommand(c *call, o *attributeOwner, args []string) erro
 		}
 		v, ok := cib.OptionValue(*list, names(snap.Doc), name)
 		if !ok {
-			return fmt.Errorf("%s has no %s", o.name, name)
+			return notFound("%s has no %s", o.name, name)
 		}
 		if o.show != nil {
 			o.show(name, v)

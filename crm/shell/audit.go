@@ -98,16 +98,16 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 			return at, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q is no time: 90m, 24h, 2026-03-01, \"2026-03-01 12:00\"", text)
+	return time.Time{}, failf("bad-time", "%q is no time: 90m, 24h, 2026-03-01, \"2026-03-01 12:00\"", text)
 }
 
 // auditError explains why a log cannot be read.
 func auditError(dir string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("the files of the audit log in %s are for root alone; \"crm audit show\" and \"report\" work with the role security", dir)
+		return failf("denied", "the files of the audit log in %s are for root alone; \"crm audit show\" and \"report\" work with the role security", dir)
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("there is no audit log in %s: has the daemon run on this node? QUORATE_ROOT or --dir names another place", dir)
+		return failf("bad-file", "there is no audit log in %s: has the daemon run on this node? QUORATE_ROOT or --dir names another place", dir)
 	}
 	return err
 }

@@ -40,7 +40,7 @@ func (s *Shell) askAll(ctx context.Context, q *auditQuery) (list []audit.Answer,
 			continue
 		}
 		text := m.Name + " did not answer"
-		if slices.ContainsFunc(list, func(a audit.Answer) bool { return a.Node == m.Name && a.Error == "" }) {
+		if slices.ContainsFunc(list, func(a audit.Answer) bool { return a.Label() == m.Name && a.Error == "" }) {
 			text += ": its records come from copies on other nodes"
 		}
 		if head, known := st.AuditHeads[m.Name]; known {
@@ -54,7 +54,7 @@ func (s *Shell) askAll(ctx context.Context, q *auditQuery) (list []audit.Answer,
 // whoseLog names the log that an answer is from.
 func whoseLog(a *audit.Answer) string {
 	if a.Keeper != "" {
-		return fmt.Sprintf("%s (copy on %s)", a.Node, a.Keeper)
+		return fmt.Sprintf("%s (copy on %s)", a.Label(), a.Keeper)
 	}
 	return a.Node
 }
@@ -78,7 +78,7 @@ func (s *Shell) readAll(c *call, q *auditQuery, f func(audit.Record) error) (ski
 				skipped++
 				continue
 			}
-			r.Node = a.Node
+			r.Node = a.Label()
 			records = append(records, r)
 		}
 		if a.Left > 0 && q.Last == 0 {
@@ -145,12 +145,12 @@ func (s *Shell) verifyAll(c *call, q *auditQuery) error {
 	}
 	var unchecked []string
 	for _, m := range st.Members {
-		if !m.Removed && !slices.ContainsFunc(list, func(a audit.Answer) bool { return a.Node == m.Name && a.Report != nil }) {
+		if !m.Removed && !slices.ContainsFunc(list, func(a audit.Answer) bool { return a.Label() == m.Name && a.Report != nil }) {
 			unchecked = append(unchecked, m.Name)
 		}
 	}
 	if len(unchecked) > 0 {
-		return fmt.Errorf("neither the audit log of %s nor a copy of it could be checked: run \"crm audit verify\" there", strings.Join(unchecked, ", "))
+		return failf("unhealthy", "neither the audit log of %s nor a copy of it could be checked: run \"crm audit verify\" there", strings.Join(unchecked, ", "))
 	}
 	return nil
 }

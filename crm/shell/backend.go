@@ -67,7 +67,7 @@ func (s *Shell) live() (*client.Client, error) {
 		if s.shadow != "" {
 			return nil, hint(fmt.Errorf("this needs a running cluster, and the shadow %s is in use", s.shadow), "\"cib use\" goes back to the cluster")
 		}
-		return nil, errors.New("this needs a running cluster, and CIB_file is set: the commands work on a file now")
+		return nil, failf("needs-cluster", "this needs a running cluster, and CIB_file is set: the commands work on a file now")
 	}
 	return b.Client, nil
 }

@@ -110,7 +110,7 @@ func (s *Shell) backupOptions(c *call, known ...string) (*backupOptions, error) 
 			}
 			list, err := age.ParseIdentities(bytes.NewReader(text))
 			if err != nil {
-				return nil, fmt.Errorf("%s is no file with a key that opens backups: %w", value, err)
+				return nil, failf("bad-backup", "%s is no file with a key that opens backups: %w", value, err)
 			}
 			o.identities = append(o.identities, list...)
 		case "--signer":
@@ -276,11 +276,11 @@ func (s *Shell) nodeKeys() (sign ed25519.PrivateKey, open *sealed.Key, err error
 	seed, raw := read("audit.key"), read("secrets.key")
 	switch {
 	case errors.Is(err, fs.ErrPermission):
-		return nil, nil, errors.New("a backup is for root: it is signed with a key of this node, and has the stored secrets")
+		return nil, nil, failf("denied", "a backup is for root: it is signed with a key of this node, and has the stored secrets")
 	case err != nil:
 		return nil, nil, err
 	case len(seed) != ed25519.SeedSize:
-		return nil, nil, errors.New("the key of the audit log is damaged")
+		return nil, nil, failf("bad-file", "the key of the audit log is damaged")
 	}
 	open, err = sealed.ParseKey(raw)
 	return ed25519.NewKeyFromSeed(seed), open, err
@@ -395,7 +395,7 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 			return hint(errors.New("nobody is named who can read the backup"), "crm backup key FILE, on a machine outside the cluster, makes a key; write the recipient that it prints into %s, or give --recipient", s.recipientsFile())
 		}
 		if o.recipients, err = age.ParseRecipients(bytes.NewReader(text)); err != nil {
-			return fmt.Errorf("%s: %w", s.recipientsFile(), err)
+			return failf("no-recipient", "%s: %w", s.recipientsFile(), err)
 		}
 	}
 	sign, open, err := s.nodeKeys()
@@ -505,7 +505,7 @@ func putFile(name string, data io.Reader) error {
 	}
 	if err := os.Link(f.Name(), name); err != nil { // an earlier backup is never replaced
 		if errors.Is(err, fs.ErrExist) {
-			return fmt.Errorf("%s is there already: another backup was made in this second", name)
+			return failf("name-taken", "%s is there already: another backup was made in this second", name)
 		}
 		return os.Rename(f.Name(), name) // a file system without links
 	}
@@ -768,7 +768,7 @@ func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.
 // startAnew has the service manager start the daemon of this machine again, and waits until it answers.
 func (s *Shell) startAnew(ctx context.Context, cl *client.Client) error {
 	if root := s.cfg.Getenv("QUORATE_ROOT"); root != "" {
-		return fmt.Errorf("it was started by hand, for %s", root)
+		return failf("no-service-manager", "it was started by hand, for %s", root)
 	}
 	if err := systemctl(ctx, "restart"); err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -116,7 +115,7 @@ func (s *Shell) takeData(ctx context.Context, o *backupOptions, b *backup.Conten
 				"%s on %s writes them, while %s is active there, for those whom backup-recipients names there", filepath.Join(s.folder("etc"), dataPrograms, from.program), cmp.Or(from.node, "a node"), from.resource))
 		}
 		if from.node == "" {
-			fail(errors.New("it is not active"))
+			fail(failf("no-data", "it is not active"))
 			continue
 		}
 		r := &dataReader{ctx: ctx, cl: cl, ask: api.DumpRequest{Node: from.node, Resource: from.resource, Program: from.program, Most: o.dataSize, Time: o.dataTime}}

@@ -75,7 +75,7 @@ func (s *Shell) cmdMaintenanceAction(c *call) error {
 		}
 		s.showRun(resource, op, reply)
 		if !succeeded(op, reply) {
-			failed.errs = append(failed.errs, fmt.Errorf("%s %s failed on %s: %s", resource, op, reply.Node, outcome(reply)))
+			failed.errs = append(failed.errs, failf("agent-failed", "%s %s failed on %s: %s", resource, op, reply.Node, outcome(reply)))
 		}
 	}
 	switch len(failed.errs) {
@@ -227,7 +227,7 @@ func splitTest(doc *cib.Document, all, args []string) (list []probation, nodes [
 			return nil, nil, hint(err, "the nodes that are online are %s", strings.Join(all, ", "))
 		}
 		if len(nodes) > 0 {
-			return nil, nil, fmt.Errorf("the resource %s comes after the node %s: name the resources first", id, nodes[len(nodes)-1])
+			return nil, nil, failf("bad-usage", "the resource %s comes after the node %s: name the resources first", id, nodes[len(nodes)-1])
 		}
 		promotable := isPromotable(doc, r)
 		for _, p := range within(r) {
@@ -241,7 +241,7 @@ func splitTest(doc *cib.Document, all, args []string) (list []probation, nodes [
 		}
 	}
 	if len(list) == 0 {
-		return nil, nil, errors.New("no resource is named, or those named are empty")
+		return nil, nil, failf("bad-usage", "no resource is named, or those named are empty")
 	}
 	if nodes == nil {
 		nodes = all
@@ -269,7 +269,7 @@ func findTemplate(doc *cib.Document, id string) (*cib.Resource, error) {
 			return r, nil
 		}
 	}
-	return nil, fmt.Errorf("template not found: %s", id)
+	return nil, notFound("template not found: %s", id)
 }
 
 // tester tries resources out.
@@ -321,7 +321,7 @@ func (t *tester) idle(list []probation, nodes []string) error {
 				return err // it has its own advice
 			case !r.Complete || r.RC != 7:
 				t.s.showRun(p.id, "monitor", r)
-				found.errs = append(found.errs, fmt.Errorf("%s is not stopped on %s: %s", p.id, node, outcome(r)))
+				found.errs = append(found.errs, failf("still-active", "%s is not stopped on %s: %s", p.id, node, outcome(r)))
 			}
 		}
 	}
@@ -347,7 +347,7 @@ func (t *tester) step(id, op, node string, want int) error {
 	}
 	t.s.showRun(id, op, r)
 	if !r.Complete || r.RC != want {
-		return fmt.Errorf("%s %s on %s: %s", id, op, node, outcome(r))
+		return failf("agent-failed", "%s %s on %s: %s", id, op, node, outcome(r))
 	}
 	return nil
 }

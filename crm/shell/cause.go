@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/verify"
 )
 
 // codedError is an error with a code and no hint of its own.
@@ -31,7 +33,7 @@ func failf(code, format string, args ...any) error {
 
 // notFound says that something which was named is not there.
 func notFound(format string, args ...any) error {
-	return coded(api.CodeNotFound, fmt.Errorf(format, args...), "")
+	return failf(api.CodeNotFound, format, args...)
 }
 
 func holds[E error](err error) bool {
@@ -53,10 +55,14 @@ func causeOf(err error) string {
 	switch {
 	case holds[*usageError](err):
 		return "bad-usage"
-	case holds[*cibcrm.MissingError](err):
+	case holds[*cibcrm.MissingError](err), errors.Is(err, verify.ErrNoAgent):
 		return api.CodeNotFound
 	case holds[*cibcrm.Error](err), holds[*cibxml.SyntaxError](err):
 		return "bad-text"
+	case errors.Is(err, agents.ErrName):
+		return "bad-value"
+	case errors.Is(err, verify.ErrNoMetadata):
+		return "agent-failed"
 	case holds[*cib.InUseError](err):
 		return "in-use"
 	case holds[*editor.ConflictError](err):

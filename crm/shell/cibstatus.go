@@ -56,7 +56,7 @@ func (s *Shell) inject(c *call, in simulate.Injection) error {
 	}
 	doc, _, problems := simulate.Inject(snap.Doc, cluster, in, time.Now().UTC())
 	if len(problems) > 0 {
-		return errors.New(strings.Join(problems, "; "))
+		return failf("bad-value", "%s", strings.Join(problems, "; "))
 	}
 	return b.Replace(c.ctx, snap, doc)
 }
@@ -117,7 +117,7 @@ func (s *Shell) cmdPretendOp(c *call) error {
 		return err
 	}
 	if r.Kind != cib.Primitive {
-		return fmt.Errorf("%s is a %s: operations run on primitives", r.ID, r.Kind)
+		return failf("wrong-kind", "%s is a %s: operations run on primitives", r.ID, r.Kind)
 	}
 	rc, ok := parseResult(c.args[2])
 	if !ok {

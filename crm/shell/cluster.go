@@ -341,7 +341,7 @@ func (s *Shell) cmdClusterStatus(c *call) error {
 		s.printf("Learners: %s\n", strings.Join(l.Learners, " "))
 	}
 	if len(l.Peers) > 0 {
-		rows := [][]string{{"PEER", "STATE", "LINK", "ADDRESS", "LINK STATE", "LATENCY", "LOSS"}}
+		rows := [][]string{{"PEER", "STATE", "LINK", "ADDRESS", "LINK STATE", "LATENCY", "LOSS", "MTU"}}
 		for _, p := range l.Peers {
 			if len(p.Links) == 0 {
 				rows = append(rows, []string{p.Node, p.State})
@@ -351,7 +351,11 @@ func (s *Shell) cmdClusterStatus(c *call) error {
 				if i > 0 {
 					name, state = "", ""
 				}
-				rows = append(rows, []string{name, state, k.Link, k.Address, k.State, k.Latency.Round(time.Microsecond).String(), fmt.Sprintf("%.1f %%", 100*k.Loss)})
+				mtu := "-"
+				if k.MTU > 0 {
+					mtu = fmt.Sprint(k.MTU)
+				}
+				rows = append(rows, []string{name, state, k.Link, k.Address, k.State, k.Latency.Round(time.Microsecond).String(), fmt.Sprintf("%.1f %%", 100*k.Loss), mtu})
 			}
 		}
 		s.printf("\n")
@@ -377,26 +381,26 @@ func (s *Shell) cmdHealth(c *call) error {
 	}
 	var bad []error
 	if l.ClusterID == "" && l.Cluster == "" {
-		return errors.New("this node is in no cluster")
+		return failf("no-cluster", "this node is in no cluster")
 	}
 	if !l.Quorate {
-		bad = append(bad, fmt.Errorf("there is no quorum, so nothing is started or promoted: %s", l.Waits))
+		bad = append(bad, failf("no-quorum", "there is no quorum, so nothing is started or promoted: %s", l.Waits))
 	}
 	if l.Leader == "" {
-		bad = append(bad, errors.New("there is no leader"))
+		bad = append(bad, failf("no-quorum", "there is no leader"))
 	}
 	for _, p := range l.Peers {
 		if p.State == "left" {
-			bad = append(bad, fmt.Errorf("node %s has left in order and is stopped", p.Node))
+			bad = append(bad, failf("unhealthy", "node %s has left in order and is stopped", p.Node))
 			continue
 		}
 		if p.State != "reachable" {
-			bad = append(bad, fmt.Errorf("node %s is %s", p.Node, p.State))
+			bad = append(bad, failf("unhealthy", "node %s is %s", p.Node, p.State))
 			continue
 		}
 		for _, k := range p.Links {
 			if k.State != "up" {
-				bad = append(bad, fmt.Errorf("link %s to %s (%s) is %s", k.Link, p.Node, k.Address, k.State))
+				bad = append(bad, failf("unhealthy", "link %s to %s (%s) is %s", k.Link, p.Node, k.Address, k.State))
 			}
 		}
 	}
@@ -404,7 +408,7 @@ func (s *Shell) cmdHealth(c *call) error {
 		bad = append(bad, errors.New(w))
 	}
 	if l.Decision != "" {
-		bad = append(bad, fmt.Errorf("the last decision failed: %s", l.Decision))
+		bad = append(bad, failf("unhealthy", "the last decision failed: %s", l.Decision))
 	}
 	if c.json {
 		v := healthView{Healthy: len(bad) == 0, Problems: []string{}, Node: l}
@@ -607,7 +611,7 @@ func awaitQuorum(ctx context.Context, cl *client.Client, limit time.Duration) er
 		case l.Cluster == "" && l.ClusterID == "":
 			why = editor.ErrNoCluster
 		case l.Leader == "" || !l.Quorate:
-			why = errors.New("there is no quorum yet")
+			why = failf("no-quorum", "there is no quorum yet")
 			if l.Waits != "" {
 				why = fmt.Errorf("%w: %s", why, l.Waits)
 			}

@@ -101,7 +101,7 @@ func (s *Shell) ownFile(name string) (path string, data []byte, info os.FileInfo
 		return "", nil, nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return "", nil, nil, fmt.Errorf("%s is not a plain file", path)
+		return "", nil, nil, failf("bad-file", "%s is not a plain file", path)
 	}
 	data, err = s.readInput(path)
 	return path, data, info, err

@@ -2,10 +2,13 @@ package shell
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/logcode"
+	"github.com/quorate/quorate/crm/security"
 )
 
 // errorCode is a cause of errors that "crm help CODE" explains. Codes stay for good: people and pages refer to them.
@@ -113,6 +116,19 @@ var errorCodes = []errorCode{
 	{"vulnerable", "A node runs programs that were built with a version of Go or of a library that has a known vulnerability. The faulty code may be unused.", "Install a build with the fixed version, node by node: `crm cluster upgrade`.", nil},
 	{"no-vulndb", "There is no usable copy of the Go vulnerability database, and nodes fetch nothing by themselves.", "Unpack https://vuln.go.dev/vulndb.zip into /var/lib/quorate/vulndb, and renew it regularly.", nil},
 	{"program-failed", "Another program that the command needs is missing or has failed.", "The message has its last words. Run it by hand to see more.", nil},
+	{"bad-time", "A time cannot be read. Nothing was done.", "The message shows the forms that this command takes. Quote one with a space in it.", nil},
+	{"bad-value", "A name or a value has a form that is not allowed. Nothing was done.", "The message says what is allowed; `crm help LEVEL COMMAND` has an example.", nil},
+	{"wrong-kind", "The object is there, but the command is for another kind.", "`crm configure show ID` shows what it is. Of a group or clone, name a primitive in it.", nil},
+	{"too-large", "An input, or the output of a program, is larger than `crm` reads.", "Check that it is the right file. A definition can be split into a folder of files.", nil},
+	{"unsafe-file", "A program was not run, because another user could have changed it.", "Check its content, then give it to root and run `chmod go-w` on it.", nil},
+	{"needs-cluster", "The commands work on a file, and this one needs a running cluster.", "Unset CIB_file.", nil},
+	{"which-address", "`crm` cannot tell by which address the other nodes are to reach this one.", "`ip address` lists them; name one with `--link lan=ADDRESS`.", nil},
+	{"not-stored", "The command was not confirmed or not completed, so the cluster is as it was.", "Mend what the lines before it name, and give it again.", nil},
+	{"agent-failed", "An agent was run and has failed.", "The message has its exit code and reason. `crm resource trace` records what a resource agent does.", nil},
+	{"breaks-contract", "The agent does not behave as the cluster relies on: each failed step has a line above.", "Check the parameters and that the service was stopped, mend the agent, and repeat `crm ra test`.", nil},
+	{"drill-failed", "A live drill did not end as it should.", "Its report says what did not come back. Check `crm status` before anything else.", nil},
+	{"upgrade-waits", "Not all nodes are known to run the new version, so the feature level stays.", "`crm cluster upgrade status` names them. Upgrade them, or remove those that are gone for good.", nil},
+	{"bad-signature", "The list of installed files was not signed with this key, or was changed since.", "Check that it is the right key. If it is, do not trust this installation.", nil},
 
 	// What causeOf finds by the type of an error.
 	{"bad-usage", "The command lacks a word, or has one that it does not take. Nothing was done.", "`crm help LEVEL COMMAND` shows its form and an example.", nil},
@@ -121,7 +137,7 @@ var errorCodes = []errorCode{
 	{"in-use", "Other objects refer to this one.", "`crm configure show related:ID` lists them; change or delete them first.", nil},
 	{"timed-out", "`crm` has stopped waiting. The cluster goes on with what it was doing.", "`crm status` shows how far it is, and `crm wait --timeout TIME` waits longer.", nil},
 	{"interrupted", "The command was broken off. A change that it had sent may still take effect.", "`crm revisions` lists the changes that were made.", nil},
-	{"failed", "The command did not do all that it was asked, for the reason in its message, which has no code of its own.", "`crm revisions` shows whether anything was changed, `crm status` what is wrong with the cluster.", nil},
+	{"failed", "The system or a library has reported an error for which `crm` knows no cause. The message has its words.", "`crm revisions` shows whether anything was changed, `crm status` what is wrong with the cluster.", nil},
 
 	// What the daemon answers with; programs that use the API get the same words.
 	{api.CodeDenied, "No role of yours allows it.", "`crm acl explain` lists what you may do, and by which rule. Root may do everything.", nil},
@@ -148,10 +164,26 @@ var codeOfHint = sync.OnceValue(func() map[string]string {
 	return out
 })
 
+// logCodes are those of the daemon's warnings and errors.
+func logCodes() (list []errorCode) {
+	for _, c := range logcode.Codes {
+		list = append(list, errorCode{name: c.Name, cause: c.Cause, next: c.Next})
+	}
+	return list
+}
+
+// lintCodes are the rules of "crm lint".
+func lintCodes() (list []errorCode) {
+	for _, w := range security.Weaknesses() {
+		list = append(list, errorCode{name: w.Rule, cause: fmt.Sprintf("A finding of `crm lint`, of %s severity: %s.", w.Severity, w.Why), next: "`" + w.Mend + "`"})
+	}
+	return list
+}
+
 func findCode(name string) *errorCode {
-	for i := range errorCodes {
-		if errorCodes[i].name == name {
-			return &errorCodes[i]
+	for _, c := range slices.Concat(errorCodes, logCodes(), lintCodes()) {
+		if c.name == name {
+			return &c
 		}
 	}
 	return nil

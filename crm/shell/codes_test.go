@@ -70,6 +70,21 @@ func TestErrorCodes(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", c.name, c.cause, next)
 	}
+	o := newOffline(t)
+	for _, part := range []struct {
+		head  string
+		codes []errorCode
+	}{
+		{"Warnings and errors of the daemon\n\nEach such line of its log ends with `code=CODE`. The table is in `crm/logcode`.", logCodes()}, {"Rules of crm lint", lintCodes()},
+	} {
+		fmt.Fprintf(&b, "\n## %s\n\n| code | what it means | what to do |\n|---|---|---|\n", part.head)
+		for _, c := range part.codes {
+			if out := o.must("help", c.name); !strings.Contains(out, strings.ReplaceAll(c.cause, "`", `"`)) {
+				t.Errorf("help %s explains something else: %s", c.name, out)
+			}
+			fmt.Fprintf(&b, "| `%s` | %s | %s |\n", c.name, c.cause, c.next)
+		}
+	}
 	b.WriteString("\n## Exit codes of the tools under Pacemaker's names\n\nTheir texts and exit codes are those that scripts know, so no code stands in the text: `crm help 105` explains the exit code.\n\n" +
 		"| exit code | what it means | what to do |\n|---|---|---|\n")
 	for _, h := range exitHelps {
@@ -88,7 +103,6 @@ func TestErrorCodes(t *testing.T) {
 	if text, err := os.ReadFile(path); err != nil || string(text) != b.String() {
 		t.Errorf("%s is not what the table says (%v); run go test ./crm/shell -run ErrorCodes -rewrite", path, err)
 	}
-	o := newOffline(t)
 	if out := o.must("help", "no-quorum"); !strings.Contains(out, "no majority") {
 		t.Errorf("help no-quorum: %s", out)
 	}

@@ -291,13 +291,13 @@ func (s *Shell) filterItems(w *workArea, args []string, o cibcrm.PrintOptions) (
 		case has && kind == "type":
 			k, ok := cibcrm.Keyword(arg)
 			if !ok {
-				return nil, fmt.Errorf("type:%s: %q is no kind of object; known are %s", arg, arg, strings.Join(cibcrm.Keywords(), ", "))
+				return nil, failf("bad-value", "type:%s: %q is no kind of object; known are %s", arg, arg, strings.Join(cibcrm.Keywords(), ", "))
 			}
 			add(func(it cibcrm.Item) bool { return it.Keyword == k })
 		case has && kind == "tag":
 			at := slices.IndexFunc(w.doc.Config.Tags, func(t cib.Tag) bool { return t.ID == arg })
 			if at < 0 {
-				return nil, fmt.Errorf("there is no tag %s", arg)
+				return nil, notFound("there is no tag %s", arg)
 			}
 			refs := w.doc.Config.Tags[at].Refs
 			add(func(it cibcrm.Item) bool { return it.ID == arg || slices.Contains(refs, it.ID) })
@@ -306,7 +306,7 @@ func (s *Shell) filterItems(w *workArea, args []string, o cibcrm.PrintOptions) (
 			add(func(it cibcrm.Item) bool { return related[it.ID] })
 		case has && kind == "obscure":
 			if _, err := path.Match(arg, ""); err != nil {
-				return nil, fmt.Errorf("obscure:%s: %w", arg, err)
+				return nil, failf("bad-value", "obscure:%s: %w", arg, err)
 			}
 			o.Obscure = append(slices.Clone(o.Obscure), arg)
 		default:
@@ -715,14 +715,14 @@ func (s *Shell) readInput(name string) ([]byte, error) {
 		return io.ReadAll(io.LimitReader(in, maxInput))
 	}
 	if strings.Contains(name, "://") {
-		return nil, fmt.Errorf("%s: only files are read; fetch it first", name)
+		return nil, failf("bad-file", "%s: only files are read; fetch it first", name)
 	}
 	st, err := os.Stat(name)
 	if err != nil {
 		return nil, err
 	}
 	if st.Size() > maxInput {
-		return nil, fmt.Errorf("%s has %d bytes, at most %d are read", name, st.Size(), maxInput)
+		return nil, failf("too-large", "%s has %d bytes, at most %d are read", name, st.Size(), maxInput)
 	}
 	return os.ReadFile(name)
 }
@@ -734,7 +734,7 @@ func (s *Shell) readText(name string) ([]byte, error) {
 		return nil, err
 	}
 	if data, err = cib.DecodeText(data); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return nil, failf("bad-text", "%s: %w", name, err)
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
 		return nil, emptyDefinition(name)
@@ -915,7 +915,7 @@ func (s *Shell) cmdGetProperty(c *call) error {
 		if raw, ok := cib.Property(w.doc, canonical); ok && cib.PropertyOption(canonical) == nil {
 			v = raw
 		} else if !ok && cib.PropertyOption(canonical) == nil {
-			return fmt.Errorf("%s is no cluster property and not set", name)
+			return notFound("%s is no cluster property and not set", name)
 		}
 		if truth {
 			v = "false"
@@ -942,7 +942,7 @@ func (s *Shell) cmdSchema(c *call) error {
 	}
 	// Pacemaker 3 has the series 4, whose documents are a subset of the newest one here.
 	if schema, ok := cib.ParseSchema(c.args[0]); !ok || cib.Newest.Before(schema) && schema.Major != 4 {
-		return fmt.Errorf("%q is no schema; they are called pacemaker-3.9 and the like", c.args[0])
+		return failf("bad-value", "%q is no schema; they are called pacemaker-3.9 and the like", c.args[0])
 	}
 	w.doc.Head.ValidateWith = c.args[0]
 	w.dirty = true
@@ -953,7 +953,7 @@ func (s *Shell) cmdSchema(c *call) error {
 func (s *Shell) storeSchema(ctx context.Context, w *workArea) error {
 	b, ok := s.connect().(*editor.File)
 	if !ok {
-		return errors.New("a running cluster has no schema: the document is a model of its own; \"save xml\" writes today's")
+		return failf("wrong-kind", "a running cluster has no schema: the document is a model of its own; \"save xml\" writes today's")
 	}
 	doc := w.base.Doc.Clone()
 	doc.Head.ValidateWith = w.doc.Head.ValidateWith

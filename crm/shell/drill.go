@@ -1,7 +1,6 @@
 package shell
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -100,7 +99,7 @@ func (s *Shell) cmdDrill(c *call) error {
 		}
 	}
 	if err == nil && len(gone) > 0 {
-		err = fmt.Errorf("not all services come back: %s", strings.Join(gone, " "))
+		err = failf("services-down", "not all services come back: %s", strings.Join(gone, " "))
 		if len(list) > 1 || v.Results[0].Quorate {
 			err = hint(err, "crm explain %s --if 'node NODE lost' says why", gone[0])
 		} else {
@@ -188,7 +187,7 @@ func scenarios(c *call, doc *cib.Document, nodes []string) ([]drill.Scenario, er
 	}
 	quorum := func() (drill.Scenario, error) {
 		if len(nodes) < 2 {
-			return drill.Scenario{}, errors.New("a cluster of one node cannot lose its quorum and go on")
+			return drill.Scenario{}, failf("no-drill", "a cluster of one node cannot lose its quorum and go on")
 		}
 		sc := lost("Quorum is lost: "+nodes[0]+" is cut off from all others", nodes[1:]...)
 		sc.NoQuorum = true
@@ -200,7 +199,7 @@ func scenarios(c *call, doc *cib.Document, nodes []string) ([]drill.Scenario, er
 	}
 	for _, name := range rest {
 		if (what == "node" || what == "disk") && !slices.Contains(nodes, name) {
-			return nil, fmt.Errorf("no node %s is online; these are: %s", name, orNone(strings.Join(nodes, ", ")))
+			return nil, failf("which-node", "no node %s is online; these are: %s", name, orNone(strings.Join(nodes, ", ")))
 		}
 	}
 	want := map[string]int{"all": 0, "quorum": 0, "site": 1, "link": 1, "disk": 1, "node": max(1, len(rest))}

@@ -156,7 +156,7 @@ func (s *Shell) drillLive(c *call, o *liveOptions, in policy.Input, snap *editor
 		d.print(expected)
 	}
 	if err == nil && len(d.report.Problems) > 0 {
-		err = fmt.Errorf("the drill did not go well: %s", strings.Join(d.report.Problems, "; "))
+		err = failf("drill-failed", "the drill did not go well: %s", strings.Join(d.report.Problems, "; "))
 	}
 	return err
 }
@@ -240,7 +240,7 @@ func (d *liveDrill) consent(o *liveOptions) error {
 	}
 	text, err := ask(fmt.Sprintf("This %s now, for at most %v. Type the name of the cluster to go on", does, d.limit), "")
 	if err != nil || text != name {
-		return fmt.Errorf("nothing was done: the name of the cluster is %s", name)
+		return failf("not-stored", "nothing was done: the name of the cluster is %s", name)
 	}
 	return nil
 }

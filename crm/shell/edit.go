@@ -86,7 +86,7 @@ func (s *Shell) cmdEdit(c *call) error {
 		}
 		s.fail(err)
 		if !s.confirm("Edit it again?") {
-			return errors.New("nothing was changed")
+			return failf("not-stored", "nothing was changed")
 		}
 		text = after
 	}

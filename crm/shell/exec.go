@@ -34,10 +34,10 @@ func runMetadata(ctx context.Context, root, file string) ([]byte, error) {
 		return nil, err
 	}
 	if sys, ok := st.Sys().(*syscall.Stat_t); ok && sys.Uid != 0 && int(sys.Uid) != os.Getuid() {
-		return nil, fmt.Errorf("%s belongs to uid %d, neither root nor you: not run", file, sys.Uid)
+		return nil, failf("unsafe-file", "%s belongs to uid %d, neither root nor you: not run", file, sys.Uid)
 	}
 	if st.Mode().Perm()&0o022 != 0 {
-		return nil, fmt.Errorf("%s can be written by others: not run (chmod go-w)", file)
+		return nil, failf("unsafe-file", "%s can be written by others: not run (chmod go-w)", file)
 	}
 	ctx, cancel := context.WithTimeout(ctx, metadataTime)
 	defer cancel()
@@ -47,7 +47,7 @@ func runMetadata(ctx context.Context, root, file string) ([]byte, error) {
 		"OCF_RESOURCE_TYPE=" + name, "OCF_RESOURCE_INSTANCE=" + name, "OCF_RESOURCE_PROVIDER=" + filepath.Base(filepath.Dir(file))}
 	out, err := bounded(cmd)
 	if err != nil {
-		return nil, fmt.Errorf("metadata of %s: %w", file, err)
+		return nil, failf("agent-failed", "metadata of %s: %w", file, err)
 	}
 	return out, nil
 }
@@ -61,7 +61,7 @@ func bounded(cmd *exec.Cmd) ([]byte, error) {
 	cmd.WaitDelay = time.Second
 	err := cmd.Run()
 	if out.over {
-		return nil, fmt.Errorf("it printed more than %d bytes", maxProgramText)
+		return nil, failf("too-large", "it printed more than %d bytes", maxProgramText)
 	}
 	return out.Bytes(), err
 }
@@ -75,7 +75,7 @@ type limited struct {
 func (l *limited) Write(p []byte) (int, error) {
 	if l.Len()+len(p) > maxProgramText {
 		l.over = true
-		return 0, errors.New("too much output")
+		return 0, failf("too-large", "too much output")
 	}
 	return l.Buffer.Write(p)
 }
@@ -87,7 +87,7 @@ func (s *Shell) runFilter(ctx context.Context, program, text string) (string, er
 	cmd.Stderr = s.err
 	out, err := bounded(cmd)
 	if err != nil {
-		return "", fmt.Errorf("filter %q: %w", program, err)
+		return "", failf("program-failed", "filter %q: %w", program, err)
 	}
 	return string(out), nil
 }
@@ -129,7 +129,7 @@ func (s *Shell) runEditor(ctx context.Context, text string) (string, error) {
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", editor+` "$1"`, "crm", f.Name())
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, s.out, s.err
 	if err := s.aside(cmd.Run); err != nil {
-		return "", fmt.Errorf("editor %q: %w", editor, err)
+		return "", failf("program-failed", "editor %q: %w", editor, err)
 	}
 	data, err := os.ReadFile(f.Name())
 	return string(data), err
@@ -140,7 +140,7 @@ func runDot(ctx context.Context, graph, format, file string) error {
 	cmd := exec.CommandContext(ctx, "dot", "-T"+format, "-o", file)
 	cmd.Stdin = strings.NewReader(graph)
 	if _, err := bounded(cmd); err != nil {
-		return fmt.Errorf("dot -T%s: %w (is graphviz installed?)", format, err)
+		return failf("program-failed", "dot -T%s: %w (is graphviz installed?)", format, err)
 	}
 	return nil
 }
@@ -153,9 +153,9 @@ func systemctl(ctx context.Context, verb string) error {
 	}
 	if out, err := exec.CommandContext(ctx, program, verb, "quorated").CombinedOutput(); err != nil {
 		if why := lastWords(ctx); why != "" && verb == "start" {
-			return fmt.Errorf("systemctl %s quorated: the daemon ended: %s", verb, why)
+			return failf("not-running", "systemctl %s quorated: the daemon ended: %s", verb, why)
 		}
-		return fmt.Errorf("systemctl %s quorated: %w: %s", verb, err, strings.TrimSpace(string(out)))
+		return failf("program-failed", "systemctl %s quorated: %w: %s", verb, err, strings.TrimSpace(string(out)))
 	}
 	return nil
 }
@@ -187,7 +187,7 @@ func writeNew(name, text string) error { return os.WriteFile(name, []byte(text),
 func journal(ctx context.Context, from, to time.Time) ([]byte, error) {
 	program, err := exec.LookPath("journalctl")
 	if err != nil {
-		return nil, errors.New("this machine has no journalctl")
+		return nil, failf("no-service-manager", "this machine has no journalctl")
 	}
 	args := []string{"--no-pager", "-q", "-o", "short-iso-precise", "-u", "quorated", "-n", "20000"}
 	for _, limit := range []struct {
@@ -202,7 +202,7 @@ func journal(ctx context.Context, from, to time.Time) ([]byte, error) {
 	defer cancel()
 	out, err := bounded(exec.CommandContext(ctx, program, args...))
 	if err != nil {
-		return nil, fmt.Errorf("journalctl: %w", err)
+		return nil, failf("program-failed", "journalctl: %w", err)
 	}
 	return out, nil
 }

@@ -290,7 +290,7 @@ func pastTime(text string, now time.Time) (time.Time, error) {
 	}
 	t, err := iso8601.ParseDate(text, now, time.Local)
 	if err != nil {
-		return t, fmt.Errorf("--at %q: want a decision such as 5.12, a time such as \"2026-01-31 14:05:00\" or 14:05:00, or how long ago, such as 10m", text)
+		return t, failf("bad-time", "--at %q: want a decision such as 5.12, a time such as \"2026-01-31 14:05:00\" or 14:05:00, or how long ago, such as 10m", text)
 	}
 	return t, nil
 }

@@ -21,7 +21,7 @@ func (s *Shell) cmdFencingHistory(c *call) error {
 	if len(c.args) == 1 {
 		list = slices.DeleteFunc(slices.Clone(list), func(f command.FencingRecord) bool { return !strings.EqualFold(f.Target, c.args[0]) })
 		if len(list) == 0 && st.Member(c.args[0]) == nil {
-			return fmt.Errorf("no node is called %q, and none of that name was fenced", c.args[0])
+			return notFound("no node is called %q, and none of that name was fenced", c.args[0])
 		}
 	}
 	if c.json {

@@ -219,7 +219,7 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 		}
 		return t, nil
 	}
-	return time.Time{}, fmt.Errorf("%q is no time: type 15:04, \"2026-01-31 15:04\", \"Jan 31 15:04\", or 2h for two hours ago", text)
+	return time.Time{}, failf("bad-time", "%q is no time: type 15:04, \"2026-01-31 15:04\", \"Jan 31 15:04\", or 2h for two hours ago", text)
 }
 
 func (s *Shell) cmdLimit(c *call) error {

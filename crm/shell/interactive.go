@@ -85,7 +85,7 @@ func (s *Shell) converse(ctx context.Context) int {
 			s.fail(err)
 			// A person may stay after a slip. A terminal that is gone answers every question like this.
 			if ended {
-				s.fail(errors.New("the input has ended: what was not committed is dropped"))
+				s.fail(failf("not-stored", "the input has ended: what was not committed is dropped"))
 				return exitError
 			}
 			ended = true

@@ -119,7 +119,7 @@ func addressOf(name string) (string, error) {
 	}
 	card, err := net.InterfaceByName(name)
 	if err != nil {
-		return "", fmt.Errorf("this machine has no network interface %q", name)
+		return "", failf("which-address", "this machine has no network interface %q", name)
 	}
 	addresses, err := card.Addrs()
 	if err != nil {
@@ -127,7 +127,7 @@ func addressOf(name string) (string, error) {
 	}
 	found := usable(addresses)
 	if len(found) != 1 { // one of several may be that of a service, and move away
-		return "", fmt.Errorf("%s has %d addresses that others can reach: name one with --link lan=ADDRESS", name, len(found))
+		return "", failf("which-address", "%s has %d addresses that others can reach: name one with --link lan=ADDRESS", name, len(found))
 	}
 	return found[0], nil
 }
@@ -141,7 +141,7 @@ func (s *Shell) fetchToken(c *call, j *joining) error {
 		return err
 	}
 	if wrong := wrongName(j.node); wrong != "" {
-		return errors.New(wrong)
+		return failf("bad-value", "%s", wrong)
 	}
 	out, err := remoteOutput(c.ctx, j.member, "crm cluster token create "+j.node, nil)
 	if words := strings.Fields(string(out)); len(words) > 0 {
@@ -228,10 +228,10 @@ func (j *joining) fill(cluster bool, found []string, ask asker) error {
 	case !cluster:
 	case j.name != "":
 		if wrong := wrongName(j.name); wrong != "" {
-			return errors.New(wrong)
+			return failf("bad-value", "%s", wrong)
 		}
 	case ask == nil:
-		missing = append(missing, errors.New("the cluster needs a name: --name NAME"))
+		missing = append(missing, failf("bad-usage", "the cluster needs a name: --name NAME"))
 	default:
 		if err := insist(ask, "Name of the cluster", "", &j.name, wrongName); err != nil {
 			return err
@@ -251,9 +251,9 @@ func (j *joining) fill(cluster bool, found []string, ask asker) error {
 		}
 		j.links = []api.Link{{Name: "lan", Address: address}}
 	case len(found) == 0:
-		missing = append(missing, errors.New("this machine has no address that others can reach: name one with --link lan=ADDRESS"))
+		missing = append(missing, failf("which-address", "this machine has no address that others can reach: name one with --link lan=ADDRESS"))
 	default:
-		missing = append(missing, fmt.Errorf("this machine has the addresses %s: say which is to be used, with --link lan=ADDRESS", strings.Join(found, ", ")))
+		missing = append(missing, failf("which-address", "this machine has the addresses %s: say which is to be used, with --link lan=ADDRESS", strings.Join(found, ", ")))
 	}
 	if len(missing) > 0 {
 		return coded("failed", &errorList{errs: missing}, "")
@@ -281,7 +281,7 @@ func insist(ask asker, question, preset string, answer *string, wrong func(strin
 	for again := question; ; {
 		text, err := ask(again, preset)
 		if err != nil {
-			return fmt.Errorf("not answered, so nothing was done: %w", err)
+			return failf("not-stored", "not answered, so nothing was done: %w", err)
 		}
 		reason := wrong(text)
 		if reason == "" {

@@ -124,7 +124,7 @@ func parseAuthority(der []byte) (*authority, error) {
 	out := &authority{issuer: cert.Signed.Issuer.FullBytes, subject: cert.Signed.Subject.FullBytes, since: cert.Signed.Validity.Since, until: cert.Signed.Validity.Until}
 	var names pkix.RDNSequence
 	if rest, err := asn1.Unmarshal(out.subject, &names); err != nil || len(rest) > 0 {
-		return nil, errors.Join(errors.New("a certificate of the cluster has no subject"), err)
+		return nil, errors.Join(failf("internal", "a certificate of the cluster has no subject"), err)
 	}
 	out.name.FillFromRDNSequence(&names)
 	return out, nil

@@ -129,7 +129,7 @@ func (s *Shell) noAgent(ctx context.Context, name string) error {
 	if near := s.nearestAgent(ctx, name); near != "" {
 		text += fmt.Sprintf(" did you mean %q?", near)
 	}
-	return fmt.Errorf("%s \"crm ra list %s\" lists those of this node", text, class)
+	return notFound("%s \"crm ra list %s\" lists those of this node", text, class)
 }
 
 // nearestAgent returns the agent of that type of another provider or class, such as a fence agent that was named without one, else the one whose type
@@ -227,7 +227,7 @@ func (s *Shell) listAgents(ctx context.Context, class string) ([]string, error) 
 			}
 		}
 	default:
-		return nil, fmt.Errorf("%q is no class of agents: ocf, stonith, systemd, service, lsb", class)
+		return nil, failf("bad-value", "%q is no class of agents: ocf, stonith, systemd, service, lsb", class)
 	}
 	sort.Strings(out)
 	return out, nil

@@ -398,10 +398,10 @@ func (s *Shell) savedPlan(name string) (*plan, error) {
 		return nil, hint(fmt.Errorf("%s is no saved plan: %w", name, err), "\"crm plan FILE -o %s\" saves one; configurations are .toml, .crm or .xml", filepath.Base(name))
 	}
 	if p.Format != planFormat {
-		return nil, fmt.Errorf("%s is no saved plan: its format is %q, this build knows %q", name, p.Format, planFormat)
+		return nil, failf("no-plan", "%s is no saved plan: its format is %q, this build knows %q", name, p.Format, planFormat)
 	}
 	if p.changes, err = command.DecodeChanges(p.Content); err != nil {
-		return nil, fmt.Errorf("%s: the content of the plan cannot be read: %w", name, err)
+		return nil, failf("no-plan", "%s: the content of the plan cannot be read: %w", name, err)
 	}
 	return p, nil
 }

@@ -72,7 +72,7 @@ func (s *Shell) cmdRaProviders(c *call) error {
 		}
 	}
 	if len(out) == 0 {
-		return fmt.Errorf("there is no OCF agent %s on this node", c.args[0])
+		return notFound("there is no OCF agent %s on this node", c.args[0])
 	}
 	s.printf("%s\n", strings.Join(out, "\n"))
 	return nil

@@ -33,7 +33,7 @@ func (s *Shell) cmdRaTest(c *call) error {
 		return err
 	}
 	if ref.Class != agents.ClassOCF {
-		return fmt.Errorf("%s is no OCF agent: only these have a contract to test", name)
+		return failf("wrong-kind", "%s is no OCF agent: only these have a contract to test", name)
 	}
 	st, err := cibcrm.ParseWords(append([]string{"primitive", testInstance, name, "params"}, c.args[1:]...))
 	if err != nil {
@@ -56,7 +56,7 @@ func (s *Shell) cmdRaTest(c *call) error {
 	}
 	meta, err := agents.ParseMetadata(text)
 	if err != nil {
-		return fmt.Errorf("metadata of %s: %w", name, err)
+		return failf("breaks-contract", "metadata of %s: %w", name, err)
 	}
 	params := map[string]string{}
 	for _, set := range st.Resource.Params {
@@ -109,7 +109,7 @@ func (s *Shell) cmdRaTest(c *call) error {
 		s.warn("the result is not stored: %v", err)
 	}
 	if !r.Passed {
-		return fmt.Errorf("%s does not keep the OCF contract", name)
+		return failf("breaks-contract", "%s does not keep the OCF contract", name)
 	}
 	return nil
 }

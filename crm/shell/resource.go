@@ -132,7 +132,7 @@ func named(doc *cib.Document, id string) ([]*cib.Resource, error) {
 				}
 			}
 			if len(all) == 0 {
-				return nil, fmt.Errorf("no resource has the tag %s", id)
+				return nil, notFound("no resource has the tag %s", id)
 			}
 			return all, nil
 		}
@@ -214,7 +214,7 @@ func targetRole(doc *cib.Document, r *cib.Resource, verb string) (string, error)
 	}
 	promotable, _ := cib.Value(r.Meta, "promotable")
 	if r.Kind != cib.Clone && r.Kind != cib.Bundle || r.Kind == cib.Clone && !r.LegacyMaster && !cib.IsTrue(promotable) {
-		return "", fmt.Errorf("%s is not promotable: only clones with promotable=true are promoted and demoted", r.ID)
+		return "", failf("wrong-kind", "%s is not promotable: only clones with promotable=true are promoted and demoted", r.ID)
 	}
 	role := "Promoted"
 	if verb == "demote" {
@@ -246,7 +246,7 @@ func (s *Shell) cmdResourceRestart(c *call) error {
 		}
 		before[id], had[id] = cib.Value(r.Meta, "target-role")
 		if strings.EqualFold(before[id], "Stopped") {
-			return fmt.Errorf("%s is stopped by its target-role: start it instead", id)
+			return failf("wrong-state", "%s is stopped by its target-role: start it instead", id)
 		}
 	}
 	homes, err := s.homes(c.ctx, snap.Doc, c.args)
@@ -308,7 +308,7 @@ func (s *Shell) cmdResourceRestart(c *call) error {
 	}
 	switch {
 	case ctx.Err() != nil:
-		return fmt.Errorf("interrupted: %s may run again, as before", names)
+		return failf("interrupted", "interrupted: %s may run again, as before", names)
 	case stopped != nil:
 		return stopped
 	}
@@ -412,9 +412,9 @@ func iso8601Duration(w string) bool {
 // nameNode asks for the node that a command could not find out by itself, as the resource runs on none or on several.
 func nameNode(id string, here []string, what string) error {
 	if len(here) == 0 {
-		return fmt.Errorf("%s runs nowhere: name the node %s", id, what)
+		return failf("which-node", "%s runs nowhere: name the node %s", id, what)
 	}
-	return fmt.Errorf("%s runs on %s: name the node %s", id, strings.Join(here, ", "), what)
+	return failf("which-node", "%s runs on %s: name the node %s", id, strings.Join(here, ", "), what)
 }
 
 // runsOn returns the nodes that run any part of a resource.
@@ -783,7 +783,7 @@ func (s *Shell) cmdResourceAttribute(c *call) error {
 			return &r.Meta, nil
 		}
 		if r.Kind != cib.Primitive {
-			return nil, fmt.Errorf("%s is a %s: only primitives have utilization", r.ID, r.Kind)
+			return nil, failf("wrong-kind", "%s is a %s: only primitives have utilization", r.ID, r.Kind)
 		}
 		return &r.Utilization, nil
 	}

@@ -2,7 +2,6 @@ package shell
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -97,7 +96,7 @@ func (s *Shell) cmdDiffRevisions(c *call) error {
 			return err
 		}
 		if len(list) < 2 {
-			return errors.New("the configuration has one revision: there is nothing to compare it with")
+			return failf("wrong-state", "the configuration has one revision: there is nothing to compare it with")
 		}
 		return s.cmdDiffRevisions(&call{ctx: c.ctx, cmd: c.cmd, json: c.json, args: []string{fmt.Sprint(list[len(list)-2].Index), fmt.Sprint(list[len(list)-1].Index)}})
 	case len(c.args) == 1 && !isRevision(c.args[0]):

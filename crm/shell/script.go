@@ -274,11 +274,11 @@ func (s *Shell) cmdAssistTemplate(c *call) error {
 			}
 			switch {
 			case r.Kind != cib.Primitive:
-				return fmt.Errorf("%s is a %s: only primitives have templates", id, r.Kind)
+				return failf("wrong-kind", "%s is a %s: only primitives have templates", id, r.Kind)
 			case r.Template != "":
-				return fmt.Errorf("%s has the template %s already", id, r.Template)
+				return failf("wrong-state", "%s has the template %s already", id, r.Template)
 			case len(list) > 0 && (r.Class != list[0].Class || r.Provider != list[0].Provider || r.Type != list[0].Type):
-				return fmt.Errorf("%s and %s are of different agents: a template is of one", list[0].ID, id)
+				return failf("wrong-kind", "%s and %s are of different agents: a template is of one", list[0].ID, id)
 			}
 			list = append(list, r)
 		}

@@ -172,12 +172,12 @@ func (s *Shell) cmdResourceSecret(c *call) error {
 		return err
 	}
 	if r.Kind != cib.Primitive {
-		return fmt.Errorf("%s is a %s: only primitives have parameters", id, r.Kind)
+		return failf("wrong-kind", "%s is a %s: only primitives have parameters", id, r.Kind)
 	}
 	value, has := cib.Value(r.Params, param)
 	stored, isStored := strings.CutPrefix(value, "ref:store:")
 	if !has && action != "set" {
-		return fmt.Errorf("%s has no parameter %s", id, param)
+		return notFound("%s has no parameter %s", id, param)
 	}
 	literal := hint(fmt.Errorf("%s of %s stands in the document as it is", param, id), "crm resource secret %s stash %s", id, param)
 	switch action {
@@ -191,7 +191,7 @@ func (s *Shell) cmdResourceSecret(c *call) error {
 		return s.stash(c, snap, id, param, bytes.TrimSuffix(text, []byte("\n")))
 	case "stash":
 		if strings.HasPrefix(value, "ref:") {
-			return fmt.Errorf("%s of %s is kept apart already: %s", param, id, value)
+			return failf("wrong-state", "%s of %s is kept apart already: %s", param, id, value)
 		}
 		if err := s.stash(c, snap, id, param, []byte(value)); err != nil {
 			return err

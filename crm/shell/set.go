@@ -1,7 +1,6 @@
 package shell
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -19,7 +18,7 @@ func (s *Shell) cmdSet(c *call) error {
 // setPath changes one value that exists already, named ID.[OPERATION.[INTERVAL.]]NAME. Ids and names may hold
 // dots, so the longest id that exists is taken.
 func setPath(c *cib.Configuration, path, value string) error {
-	bad := fmt.Errorf("%q names no value: the form is ID.[OPERATION.[INTERVAL.]]NAME", path)
+	bad := failf("bad-value", "%q names no value: the form is ID.[OPERATION.[INTERVAL.]]NAME", path)
 	for at := len(path); ; {
 		at = strings.LastIndexByte(path[:at], '.')
 		if at <= 0 {
@@ -75,7 +74,7 @@ func setPair(id, name, value string, lists ...[]cib.AttributeSet) error {
 			}
 		}
 	}
-	return fmt.Errorf("%s has no attribute %s", id, name)
+	return notFound("%s has no attribute %s", id, name)
 }
 
 func setResource(r *cib.Resource, path, value string) error {
@@ -83,7 +82,7 @@ func setResource(r *cib.Resource, path, value string) error {
 	if len(parts) == 1 || !slices.ContainsFunc(r.Operations.List, func(o cib.Operation) bool { return o.Name == parts[0] }) {
 		err := setPair(r.ID, path, value, r.Params, r.Meta, r.Utilization)
 		if err != nil && len(parts) == 2 {
-			return fmt.Errorf("%s has no operation %s", r.ID, parts[0])
+			return notFound("%s has no operation %s", r.ID, parts[0])
 		}
 		return err
 	}
@@ -101,9 +100,9 @@ func setResource(r *cib.Resource, path, value string) error {
 	}
 	switch {
 	case len(found) == 0:
-		return fmt.Errorf("%s has no operation %s with interval %s", r.ID, name, interval)
+		return notFound("%s has no operation %s with interval %s", r.ID, name, interval)
 	case len(found) > 1:
-		return fmt.Errorf("%s has %d %s operations: say which as %s.%s.INTERVAL.%s", r.ID, len(found), name, r.ID, name, attr)
+		return failf("bad-usage", "%s has %d %s operations: say which as %s.%s.INTERVAL.%s", r.ID, len(found), name, r.ID, name, attr)
 	}
 	o := found[0]
 	if attr == "interval" {
@@ -123,7 +122,7 @@ func setResource(r *cib.Resource, path, value string) error {
 		return nil
 	}
 	if !cibcrm.OperationAttribute(attr) {
-		return fmt.Errorf("operation %s of %s has no attribute %s", name, r.ID, attr)
+		return notFound("operation %s of %s has no attribute %s", name, r.ID, attr)
 	}
 	o.Extra = append(o.Extra, cib.Attr{Name: attr, Value: value})
 	return nil

@@ -95,7 +95,7 @@ func (s *Shell) members(ctx context.Context, named []string) (names []string, th
 	}
 	for _, name := range named {
 		if !slices.Contains(names, name) {
-			return nil, "", fmt.Errorf("no node is called %q: nothing was done", name)
+			return nil, "", notFound("no node is called %q: nothing was done", name)
 		}
 	}
 	if len(named) > 0 {

@@ -43,7 +43,7 @@ func (s *Shell) stateDir() (string, error) {
 	if home := s.cfg.Getenv("HOME"); home != "" {
 		return filepath.Join(home, ".local", "state", "quorate"), nil
 	}
-	return "", errors.New("HOME is not set: there is no place for shadows and templates; set XDG_STATE_HOME or CIB_shadow_dir")
+	return "", failf("bad-file", "HOME is not set: there is no place for shadows and templates; set XDG_STATE_HOME or CIB_shadow_dir")
 }
 
 // shadowFile returns the file of a shadow and that of its origin.

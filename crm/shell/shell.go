@@ -423,7 +423,7 @@ func (s *Shell) readStatement() (text string, more bool, err error) {
 		}
 		l = strings.TrimRight(l, "\r\n")
 		if b.Len()+len(l) > maxStatement {
-			return "", false, fmt.Errorf("line %d: one statement has more than %d bytes", s.line, maxStatement)
+			return "", false, failf("too-large", "line %d: one statement has more than %d bytes", s.line, maxStatement)
 		}
 		t := strings.TrimRight(l, " \t")
 		if strings.HasSuffix(t, `\`) && !strings.HasSuffix(t, `\\`) && !end && !strings.HasPrefix(strings.TrimSpace(l), "#") {
@@ -544,7 +544,7 @@ func (s *Shell) leave(ctx context.Context) error {
 		return nil
 	}
 	if s.failed {
-		return errors.New("a command failed before: nothing of the changes was stored")
+		return failf("not-stored", "a command failed before: nothing of the changes was stored")
 	}
 	return s.commit(ctx, s.opts.message, s.opts.force)
 }

@@ -3,7 +3,6 @@ package shell
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -99,7 +98,7 @@ func ownSource(option string) bool {
 
 func (s *Shell) crmSimulate(input []byte, args []string) error {
 	if code := compat.Simulate(compat.IO{In: bytes.NewReader(input), Out: s.out, Err: s.err}, args); code != 0 {
-		return fmt.Errorf("the simulation ended with exit code %d", code)
+		return failf("program-failed", "the simulation ended with exit code %d", code)
 	}
 	return nil
 }
@@ -116,5 +115,5 @@ func writeGraph(ctx context.Context, d *policy.Decision, file string) error {
 	case ".svg":
 		return runDot(ctx, string(d.Dot(policy.DotOptions{})), "svg", file)
 	}
-	return fmt.Errorf("%s: the graph is written as .dot, .svg, .json or .xml, by the end of the file's name", file)
+	return failf("bad-value", "%s: the graph is written as .dot, .svg, .json or .xml, by the end of the file's name", file)
 }

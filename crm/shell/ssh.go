@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"os/exec"
 	"strings"
 )
@@ -26,7 +25,7 @@ func remoteOutput(ctx context.Context, node, command string, input []byte) ([]by
 	var ended *exec.ExitError
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		err = errors.New("this machine has no ssh to reach other nodes with")
+		err = failf("no-ssh", "this machine has no ssh to reach other nodes with")
 	case errors.As(err, &ended) && ended.ExitCode() == sshFailed:
 	default:
 		return out, err
@@ -43,9 +42,9 @@ func outputOn(node string, cmd *exec.Cmd, input []byte) ([]byte, error) {
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &complaint
 	out, err := cmd.Output()
 	if text := strings.TrimSpace(complaint.String()); err != nil && text != "" {
-		return out, fmt.Errorf("node %s: %w: %s", node, err, text)
+		return out, failf("program-failed", "node %s: %w: %s", node, err, text)
 	} else if err != nil {
-		return out, fmt.Errorf("node %s: %w", node, err)
+		return out, failf("program-failed", "node %s: %w", node, err)
 	}
 	return out, nil
 }

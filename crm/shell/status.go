@@ -81,7 +81,7 @@ func (s *Shell) fetchStatus(ctx context.Context, fetch func(b *editor.Live, ctx 
 }
 
 // errLeaderGone ends a question to the leader.
-var errLeaderGone = errors.New("the leader with quorum is gone")
+var errLeaderGone = error(&codedError{errors.New("the leader with quorum is gone"), "no-quorum"})
 
 func noLeader(err error) bool {
 	var e *client.Error
@@ -226,7 +226,7 @@ func (s *Shell) cmdMon(args []string) error {
 	}
 	tool, _ := compat.Lookup("crm_mon")
 	if code := tool(compat.IO{In: s.cfg.In, Out: s.out, Err: s.err}, append([]string{"-1"}, args...)); code != 0 {
-		return fmt.Errorf("crm_mon ended with exit code %d", code)
+		return failf("program-failed", "crm_mon ended with exit code %d", code)
 	}
 	return nil
 }
@@ -343,7 +343,7 @@ func (s *Shell) statusSimple(c *model.Cluster, quorate bool, links []string) err
 	}
 	bad = append(bad, links...)
 	if len(bad) > 0 {
-		return fmt.Errorf("CLUSTER WARN: %s", strings.Join(bad, ", "))
+		return failf("unhealthy", "CLUSTER WARN: %s", strings.Join(bad, ", "))
 	}
 	total, _, _ := status.Instances(c)
 	s.printf("CLUSTER OK: %d nodes online, %d resource instances configured\n", online, total)
@@ -476,7 +476,7 @@ func parseWait(text string) (time.Duration, error) {
 	if ms, err := cib.ParseTimeout(text); err == nil && ms > 0 {
 		return time.Duration(ms) * time.Millisecond, nil
 	}
-	return 0, fmt.Errorf("%q is no time, such as 60s", text)
+	return 0, failf("bad-time", "%q is no time, such as 60s", text)
 }
 
 func (s *Shell) cmdWait(c *call) error {

@@ -104,7 +104,7 @@ func (l *level) find(word string) (*row, error) {
 		for _, c := range fits {
 			names = append(names, c.name)
 		}
-		return nil, fmt.Errorf("%q may be %s: type more letters", word, strings.Join(names, " or "))
+		return nil, failf("no-command", "%q may be %s: type more letters", word, strings.Join(names, " or "))
 	}
 	text := fmt.Sprintf("%s: no such command", strings.TrimPrefix(l.name+"."+word, "."))
 	if near := cib.Nearest(w, names); near != "" && !misleads(w, near) {
@@ -201,9 +201,12 @@ func (s *Shell) cmdHelp(c *call) error {
 			s.printf("%s\n", strings.Join(names, "\n"))
 			return nil
 		}
-		if code := findCode(strings.ToLower(w)); code != nil && len(c.args) == 1 && !own {
-			s.explainCode(code)
-			return nil
+		if code := findCode(strings.ToLower(w)); code != nil && len(c.args) == 1 {
+			if _, err := l.find(w); err != nil {
+				s.explainCode(code)
+				return nil
+			}
+			defer func() { s.printf("\n"); s.explainCode(code) }() // the word is a command, too, which comes first
 		}
 		if len(c.args) == 1 && s.explainExit(w) {
 			return nil

@@ -101,14 +101,14 @@ func (f *filled) set(pair string) error {
 		name = name[at+1:]
 	}
 	if !ok || name == "" {
-		return fmt.Errorf("%q: the form is NAME=VALUE", pair)
+		return failf("bad-value", "%q: the form is NAME=VALUE", pair)
 	}
 	var known []string
 	for _, p := range f.params() {
 		known = append(known, p.name)
 	}
 	if !slices.Contains(known, name) && name != "id" {
-		return fmt.Errorf("%s has no parameter %q; it has %s", f.recipes[len(f.recipes)-1], name, strings.Join(known, ", "))
+		return failf("bad-template", "%s has no parameter %q; it has %s", f.recipes[len(f.recipes)-1], name, strings.Join(known, ", "))
 	}
 	f.values[name] = value
 	return nil
@@ -151,7 +151,7 @@ func readFilled(name, text string) (*filled, error) {
 		if list, ok := strings.CutPrefix(line, "# templates:"); ok && f.recipes == nil {
 			var err error
 			if f.recipes, err = withPulled(strings.Fields(list)); err != nil {
-				return nil, fmt.Errorf("%s:%d: %w", name, i+1, err)
+				return nil, failf("bad-template", "%s:%d: %w", name, i+1, err)
 			}
 		}
 		rest, ok := strings.CutPrefix(line, "%%")
@@ -160,15 +160,15 @@ func readFilled(name, text string) (*filled, error) {
 		}
 		key, value, _ := strings.Cut(strings.TrimSpace(rest), " ")
 		if f.recipes == nil {
-			return nil, fmt.Errorf("%s:%d: the line \"# templates: NAME ...\" is missing above", name, i+1)
+			return nil, failf("bad-template", "%s:%d: the line \"# templates: NAME ...\" is missing above", name, i+1)
 		}
 		if err := f.set(key + "=" + strings.TrimSpace(value)); err != nil {
-			return nil, fmt.Errorf("%s:%d: %w", name, i+1, err)
+			return nil, failf("bad-template", "%s:%d: %w", name, i+1, err)
 		}
 		f.lines[key] = i + 1
 	}
 	if f.recipes == nil {
-		return nil, fmt.Errorf("%s: the line \"# templates: NAME ...\" is missing", name)
+		return nil, failf("bad-template", "%s: the line \"# templates: NAME ...\" is missing", name)
 	}
 	if f.values["id"] == "" {
 		f.values["id"] = name
@@ -190,15 +190,15 @@ func (f *filled) statements(doc *cib.Document) (string, error) {
 			if n := f.lines[p.name]; n > 0 {
 				where = fmt.Sprintf("%d: ", n)
 			}
-			missing = append(missing, fmt.Errorf("%srequired parameter %s not set (%s)", where, p.name, p.help))
+			missing = append(missing, failf("bad-template", "%srequired parameter %s not set (%s)", where, p.name, p.help))
 		}
 		if strings.ContainsAny(v, "\"\\\n") {
-			missing = append(missing, fmt.Errorf("%s=%s: a value must not hold quotes or backslashes", p.name, v))
+			missing = append(missing, failf("bad-value", "%s=%s: a value must not hold quotes or backslashes", p.name, v))
 		}
 		data[p.name] = v
 	}
 	if !cib.ValidName(data["id"]) {
-		missing = append(missing, fmt.Errorf("id %q: a name has letters, digits, dot, dash and underscore", data["id"]))
+		missing = append(missing, failf("bad-value", "id %q: a name has letters, digits, dot, dash and underscore", data["id"]))
 	}
 	if len(missing) > 0 {
 		return "", &errorList{missing}
@@ -211,7 +211,7 @@ func (f *filled) statements(doc *cib.Document) (string, error) {
 			err = t.Execute(&b, data)
 		}
 		if err != nil {
-			return "", fmt.Errorf("template %s: %w", name, err)
+			return "", failf("bad-template", "template %s: %w", name, err)
 		}
 	}
 	return b.String(), nil
@@ -253,14 +253,14 @@ func (s *Shell) config(name string) (*filled, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		list := s.configFiles()
-		return nil, fmt.Errorf("there is no filled-in template %s; there are %s", name, orNone(strings.Join(list, ", ")))
+		return nil, failf("bad-template", "there is no filled-in template %s; there are %s", name, orNone(strings.Join(list, ", ")))
 	}
 	return readFilled(name, string(data))
 }
 
 func (s *Shell) configFile(name string) (string, error) {
 	if !cib.ValidName(name) {
-		return "", fmt.Errorf("%q cannot be a name: letters, digits, dot, dash and underscore", name)
+		return "", failf("bad-value", "%q cannot be a name: letters, digits, dot, dash and underscore", name)
 	}
 	dir, err := s.templateDir()
 	return filepath.Join(dir, name), err
@@ -369,7 +369,7 @@ func (s *Shell) askFor(f *filled) error {
 		}
 		answer, err := s.editor.state.Prompt(question + "? ")
 		if err != nil {
-			return errors.New("not made")
+			return failf("bad-template", "not made")
 		}
 		f.values[p.name] = strings.TrimSpace(answer)
 	}

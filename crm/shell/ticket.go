@@ -30,7 +30,7 @@ func (s *Shell) cmdTicket(c *call) error {
 		t = snap.Doc.Status.Tickets[at]
 	}
 	if at < 0 && (c.args[0] == "show" || c.args[0] == "delete") {
-		return fmt.Errorf("ticket %s is not known here", name)
+		return notFound("ticket %s is not known here", name)
 	}
 	switch c.args[0] {
 	case "show":

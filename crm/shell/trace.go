@@ -1,7 +1,6 @@
 package shell
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -20,7 +19,7 @@ const (
 func traced(r *cib.Resource) ([]*cib.Resource, error) {
 	out := slices.DeleteFunc(within(r), func(x *cib.Resource) bool { return x.Class != "ocf" && x.Template == "" })
 	if len(out) == 0 {
-		return nil, fmt.Errorf("%s has no OCF agent: only those can be traced", r.ID)
+		return nil, failf("wrong-kind", "%s has no OCF agent: only those can be traced", r.ID)
 	}
 	return out, nil
 }

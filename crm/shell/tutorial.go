@@ -140,7 +140,7 @@ func (s *Shell) cmdTutorial(c *call) error {
 				break
 			}
 			if t.alone() {
-				return fmt.Errorf("step %d does not end with its own command", i+1)
+				return failf("internal", "step %d does not end with its own command", i+1)
 			}
 			s.printf("\nThis step is about: crm %s\n", try)
 		}
@@ -212,7 +212,7 @@ func (t *tour) happen(l *lesson) error {
 	}
 	doc, _, problems := simulate.Inject(t.doc, c, what, in.Now)
 	if len(problems) > 0 {
-		return fmt.Errorf("%s", strings.Join(problems, "; "))
+		return failf("internal", "%s", strings.Join(problems, "; "))
 	}
 	return t.settle(doc)
 }

@@ -258,11 +258,11 @@ func (s *Shell) finishUpgrade(ctx context.Context, cl *client.Client, st *comman
 		return nil
 	}
 	if newest <= st.Feature {
-		return fmt.Errorf("the cluster stays at feature level %d: \"crm cluster upgrade status\" shows which nodes run no newer version", st.Feature)
+		return failf("upgrade-waits", "the cluster stays at feature level %d: \"crm cluster upgrade status\" shows which nodes run no newer version", st.Feature)
 	}
 	for _, m := range st.Members {
 		if !m.Removed && !m.Online {
-			return fmt.Errorf("the cluster stays at feature level %d: %s is offline and may come back with the older version; start it, or remove it", st.Feature, m.Name)
+			return failf("upgrade-waits", "the cluster stays at feature level %d: %s is offline and may come back with the older version; start it, or remove it", st.Feature, m.Name)
 		}
 	}
 	if s.interactive && !s.confirm("After this no node can go back to the older version. Go on?") {
@@ -279,7 +279,7 @@ func (s *Shell) finishUpgrade(ctx context.Context, cl *client.Client, st *comman
 func (s *Shell) upgradeOne(ctx context.Context, cl *client.Client, st *command.State, leader, name string, limit time.Duration) (err error) {
 	m := st.Member(name)
 	if m == nil {
-		return fmt.Errorf("no node is called %q", name)
+		return notFound("no node is called %q", name)
 	}
 	n := upgradeNode{Node: name, Online: m.Online}
 	if err := n.judge(st, leader); err != nil {
@@ -289,7 +289,7 @@ func (s *Shell) upgradeOne(ctx context.Context, cl *client.Client, st *command.S
 		if len(n.Stops) > 0 {
 			return hint(errors.New(n.Refused), "give them a second place, or accept it with \"crm -F cluster upgrade node %s\"", name)
 		}
-		return errors.New(n.Refused)
+		return failf("wrong-state", "%s", n.Refused)
 	}
 	incarnation := m.Incarnation
 	if m.Online {
@@ -327,15 +327,15 @@ func (s *Shell) upgradeOne(ctx context.Context, cl *client.Client, st *command.S
 		}
 		m := now.Member(name)
 		if m == nil {
-			return false, fmt.Errorf("node %s was removed", name)
+			return false, failf("wrong-state", "node %s was removed", name)
 		}
 		return m.Online && m.Incarnation != incarnation, nil
 	}); err != nil {
 		if errors.Is(err, context.DeadlineExceeded) {
-			err = fmt.Errorf("its daemon was not restarted within %v; services may run there again", limit)
+			err = failf("timed-out", "its daemon was not restarted within %v; services may run there again", limit)
 		}
 		if errors.Is(err, context.Canceled) {
-			return fmt.Errorf("interrupted before %s was back with a new daemon; services may run there again", name)
+			return failf("interrupted", "interrupted before %s was back with a new daemon; services may run there again", name)
 		}
 		return fmt.Errorf("%s did not come back with a new daemon: %w", name, err)
 	}

@@ -81,20 +81,20 @@ func (s *Shell) cmdVersion(c *call) error {
 	for line := range strings.Lines(string(text)) {
 		want, name, ok := strings.Cut(strings.TrimSpace(line), "  ")
 		if !ok || !filepath.IsAbs(name) {
-			return fmt.Errorf("%s: line %q is none of sha256sum", manifest, strings.TrimSpace(line))
+			return failf("not-installed", "%s: line %q is none of sha256sum", manifest, strings.TrimSpace(line))
 		}
 		v.Files++
 		if got, err := fileSum(name); err != nil {
 			bad = append(bad, err)
 		} else if got != want {
-			bad = append(bad, fmt.Errorf("%s was changed: its SHA-256 is %s, installed was %s", name, got, want))
+			bad = append(bad, failf("not-installed", "%s was changed: its SHA-256 is %s, installed was %s", name, got, want))
 		}
 		if strings.HasSuffix(name, "/libexec/quorate/crm") {
 			bad = append(bad, toolsBeside(name)...)
 		}
 	}
 	if v.Files == 0 {
-		return fmt.Errorf("%s is empty", manifest)
+		return failf("not-installed", "%s is empty", manifest)
 	}
 	if c.json {
 		for _, err := range bad {
@@ -124,7 +124,7 @@ func toolsBeside(crm string) (missing []error) {
 	for _, tool := range slices.Sorted(slices.Values(compat.Names())) {
 		name := filepath.Join(filepath.Dir(crm), tool)
 		if st, err := os.Stat(name); err != nil || !os.SameFile(self, st) {
-			missing = append(missing, fmt.Errorf("%s is no link to crm: agents that call it fail", name))
+			missing = append(missing, failf("not-installed", "%s is no link to crm: agents that call it fail", name))
 		}
 	}
 	return missing
@@ -153,14 +153,14 @@ func checkSignature(data []byte, sigFile, keyFile string) error {
 	// SubjectPublicKeyInfo of Ed25519 (RFC 8410, section 4): 12 fixed bytes, then the key. crypto/x509 costs each crm process more than this.
 	prefix := "\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00"
 	if block == nil || len(block.Bytes) != len(prefix)+ed25519.PublicKeySize || string(block.Bytes[:len(prefix)]) != prefix {
-		return fmt.Errorf("%s is no public Ed25519 key in PEM", keyFile)
+		return failf("bad-file", "%s is no public Ed25519 key in PEM", keyFile)
 	}
 	sig, err := os.ReadFile(sigFile)
 	if err != nil {
-		return fmt.Errorf("the list of files is not signed: %w", err)
+		return failf("bad-signature", "the list of files is not signed: %w", err)
 	}
 	if !ed25519.Verify(block.Bytes[len(prefix):], data, sig) {
-		return fmt.Errorf("%s is not the signature of the list of files by the key in %s", sigFile, keyFile)
+		return failf("bad-signature", "%s is not the signature of the list of files by the key in %s", sigFile, keyFile)
 	}
 	return nil
 }

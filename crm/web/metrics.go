@@ -278,6 +278,9 @@ func own(out samples, l *api.Local, st *command.State) {
 			out.add("quorate_link_up", "Whether a peer is heard on a link.", number(k.State == "up" || k.State == "degraded"), "peer", p.Node, "link", k.Link)
 			out.add("quorate_link_latency_seconds", "Round trip to a peer on a link.", k.Latency.Seconds(), "peer", p.Node, "link", k.Link)
 			out.add("quorate_link_loss_ratio", "Lost heartbeats of a peer on a link.", k.Loss, "peer", p.Node, "link", k.Link)
+			if k.MTU > 0 {
+				out.add("quorate_link_mtu_bytes", "MTU of the way to a peer on a link, as the kernel knows it.", float64(k.MTU), "peer", p.Node, "link", k.Link)
+			}
 		}
 	}
 	done, failed := 0, 0
