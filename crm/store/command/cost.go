@@ -2,13 +2,20 @@ package command
 
 import "time"
 
-// Cost estimates the processor time that applying an entry of this kind to such a state takes (BenchmarkLarge): what is copied
+// Cost estimates the processor time that applying an entry of this kind takes, by the state after it (BenchmarkLarge): what is copied
 // and looked through grows with the state. Entries that are proposed all the time are told apart, others are rare.
 func (s *State) Cost(k Kind) time.Duration {
 	const entry = 25 * time.Microsecond
 	switch k {
 	case KindConfig:
 		return entry + time.Duration(len(s.Document.Config.Resources))*2*time.Microsecond
+	case KindDispatch:
+		// Each action is counted here with its result and the events of both, as the state does not show how many results an entry had.
+		first := len(s.Pending)
+		for first > 0 && s.Pending[first-1].Index == s.Index {
+			first--
+		}
+		return entry + time.Duration(len(s.Pending)-first)*30*time.Microsecond
 	case KindResults, KindForget:
 		longest := 0
 		for i := range s.Document.Status.Nodes {
@@ -17,4 +24,20 @@ func (s *State) Cost(k Kind) time.Duration {
 		return entry + time.Duration(longest)*150*time.Nanosecond
 	}
 	return entry
+}
+
+// encodedSize estimates the bytes of the encoded state. A buffer that doubles its way to megabytes costs as much as filling it.
+func (s *State) encodedSize() int {
+	const resource, history, operation = 720, 100, 540
+	if s.Document == nil {
+		return 0
+	}
+	size := resource * len(s.Document.Config.Resources)
+	for i := range s.Document.Status.Nodes {
+		list := s.Document.Status.Nodes[i].History
+		for k := range list {
+			size += history + operation*len(list[k].Operations)
+		}
+	}
+	return size
 }

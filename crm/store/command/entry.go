@@ -171,7 +171,7 @@ type Dispatch struct {
 	Transition uint64    `cbor:"2,keyasint"`
 	BaseIndex  uint64    `cbor:"3,keyasint"` // index of the state that was decided on
 	Actions    []Pending `cbor:"4,keyasint"`
-	// Cancel lists recurring monitors to stop; they need no answer.
+	// Internal are actions that no node carries out: applying the entry does them.
 	Internal []InternalAction `cbor:"5,keyasint,omitempty"`
 }
 
@@ -270,16 +270,17 @@ func mustDec() cbor.DecMode {
 
 // Encode returns the wire form of an entry.
 func (e *Entry) Encode() ([]byte, error) {
-	data, err := encoded(e)
+	data, err := encoded(e, 0)
 	if err != nil {
 		return nil, fmt.Errorf("encode log entry of kind %d: %w", e.Kind, err)
 	}
 	return data, nil
 }
 
-// encoded is the format version followed by a value.
-func encoded(v any) ([]byte, error) {
+// encoded is the format version followed by a value, which is expected to take about size bytes.
+func encoded(v any, size int) ([]byte, error) {
 	var b bytes.Buffer
+	b.Grow(size)
 	b.WriteByte(entryVersion)
 	if err := encMode.MarshalToBuffer(v, &b); err != nil {
 		return nil, err
@@ -295,8 +296,8 @@ func Decode(data []byte) (*Entry, error) {
 	if data[0] != entryVersion {
 		return nil, fmt.Errorf("decode log entry: format version %d, this build knows %d", data[0], entryVersion)
 	}
-	e := new(Entry)
-	if err := decMode.Unmarshal(data[1:], e); err != nil {
+	e, err := decode[Entry](data[1:], readEntryForm)
+	if err != nil {
 		return nil, fmt.Errorf("decode log entry: %w", err)
 	}
 	return e, nil
@@ -304,7 +305,7 @@ func Decode(data []byte) (*Entry, error) {
 
 // Encode returns the state as a snapshot. Equal states give equal bytes.
 func (s *State) Encode() ([]byte, error) {
-	data, err := encoded(s)
+	data, err := encoded(s, s.encodedSize())
 	if err != nil {
 		return nil, fmt.Errorf("encode cluster state: %w", err)
 	}
@@ -316,8 +317,8 @@ func DecodeState(data []byte) (*State, error) {
 	if len(data) == 0 || data[0] != entryVersion {
 		return nil, errors.New("decode cluster state: not a snapshot of format version 1")
 	}
-	s := new(State)
-	if err := decMode.Unmarshal(data[1:], s); err != nil {
+	s, err := decode[State](data[1:], readStateForm)
+	if err != nil {
 		return nil, fmt.Errorf("decode cluster state: %w", err)
 	}
 	if s.Feature > FeatureLevel {

@@ -167,7 +167,7 @@ func (n *State) memberRemove(name string, out *Outcome) error {
 	if m.Online && n.hasActive(name, false) {
 		return fmt.Errorf("node %s still runs resources: put it into standby or stop it first", name)
 	}
-	// With its history nothing would be left to wait for: what it may still run would start elsewhere at once.
+	// A lost node may still run its services. Removing it deletes its history, and they would start elsewhere without a fencing.
 	if !m.Online && (n.hasActive(name, true) || slices.ContainsFunc(n.Pending, func(p Pending) bool { return p.Node == name })) {
 		return fmt.Errorf("node %s was lost while it ran resources, and is not known to be off: have it fenced (crm node fence %s), or make sure that it is off and vouch for it (crm node clearstate %s)", name, name, name)
 	}

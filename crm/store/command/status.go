@@ -258,6 +258,9 @@ func clearFailures(ed *cib.Editor, i int, resource, operation string, intervalMS
 func (n *State) results(list []Result, timeMS int64, out *Outcome) error {
 	ed := cib.NewEditor(n.Document)
 	ended := n.endings(list)
+	if len(list) > 1 {
+		out.Finished = make([]Finished, 0, len(list))
+	}
 	n.look(ed, list, &ended)
 	for i := range list {
 		r := &list[i]
@@ -430,8 +433,8 @@ func (n *State) record(ed *cib.Editor, i, h int, op cib.HistoryOp) {
 	}
 }
 
-// dropRecurring removes the entries of recurring monitors of a resource that was stopped, except those of
-// its stopped role, which the decision re-makes. The last failure stays until it is cleaned up: people want to know why a service was restarted.
+// dropRecurring removes all recurring monitors from the history of a resource that was stopped; the next decision starts those of the
+// stopped role again. The last failure stays until it is cleaned up: people want to know why a service was restarted.
 func (n *State) dropRecurring(ed *cib.Editor, i, h int) {
 	st := ed.State(i)
 	st.History[h].Operations = slices.DeleteFunc(st.History[h].Operations, func(op cib.HistoryOp) bool {
@@ -470,7 +473,8 @@ func entryOf(p *Pending, r *Result) cib.HistoryOp {
 		op.MigrateSource, op.MigrateTarget = p.Attributes["CRM_meta_migrate_source"], p.Attributes["CRM_meta_migrate_target"]
 	}
 	op.TransitionKey = transitionKey(p)
-	op.TransitionMagic = fmt.Sprintf("%d:%d;%s", op.Status, op.RC, op.TransitionKey)
+	op.TransitionMagic = strconv.Itoa(op.Status) + ":" + strconv.Itoa(op.RC) + ";" + op.TransitionKey
+	op.TransitionKey = op.TransitionMagic[len(op.TransitionMagic)-len(op.TransitionKey):] // kept once
 	op.OpDigest = p.Digest()
 	return op
 }
@@ -485,7 +489,7 @@ func (p *Pending) Digest() string { return transition.Digest(digestAttrs(p)) }
 
 // digestAttrs are the parameters that count for the digest of an operation (docs/policy/actions.md 3.5).
 func digestAttrs(p *Pending) []transition.Attr {
-	names := make([]string, 0, len(p.Attributes))
+	names := make([]string, 0, 16)
 	for name := range p.Attributes {
 		switch {
 		case name == "CRM_meta_timeout":
