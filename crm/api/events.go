@@ -129,11 +129,21 @@ func (d *differ) actions(before, after *command.State) {
 	if same(before.Pending, after.Pending) {
 		return
 	}
+	kept := 0 // what stays pending keeps its order, and most entries only take some away
+	for i := range before.Pending {
+		if kept < len(after.Pending) && before.Pending[i].ID == after.Pending[kept].ID {
+			kept++
+		}
+	}
+	if kept == len(after.Pending) {
+		return
+	}
+	d.out = slices.Grow(d.out, len(after.Pending)-kept)
 	known := make(map[command.ActionID]bool, len(before.Pending))
 	for i := range before.Pending {
 		known[before.Pending[i].ID] = true
 	}
-	for i := range after.Pending {
+	for i := kept; i < len(after.Pending); i++ {
 		p := &after.Pending[i]
 		if known[p.ID] {
 			continue

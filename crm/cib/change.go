@@ -45,6 +45,15 @@ func Diff(old, new *Document) []Change {
 			continue
 		}
 		beforeIDs, afterIDs := objectIDs(s.kind, before), objectIDs(s.kind, after)
+		if len(before) <= len(after) && slices.Equal(beforeIDs, afterIDs[:len(before)]) { // nothing has gone or moved
+			for i, id := range afterIDs {
+				if i >= len(before) || !before[i].Equal(&after[i]) {
+					o := after[i].Clone()
+					out = append(out, Change{Kind: s.kind, ID: id, Object: &o})
+				}
+			}
+			continue
+		}
 		at := make(map[string]int, len(before))
 		for i, id := range beforeIDs {
 			at[id] = i
@@ -156,10 +165,17 @@ type entry struct {
 }
 
 func applyKind(s section, objects []Object, changes []*Change) ([]Object, error) {
+	ids := objectIDs(s.kind, objects)
+	if len(changes) == 1 && changes[0].Object != nil && changes[0].Place == PlaceKeep && !slices.Contains(ids, changes[0].ID) { // one more
+		if err := checkObject(s, changes[0]); err != nil {
+			return nil, err
+		}
+		return slices.Concat(objects, []Object{changes[0].Object.Clone()}), nil
+	}
 	// A list with an index takes insertions anywhere at constant cost, however many objects move.
 	order := list.New()
 	at := make(map[string]*list.Element, len(objects))
-	for i, id := range objectIDs(s.kind, objects) {
+	for i, id := range ids {
 		at[id] = order.PushBack(entry{id, objects[i]})
 	}
 	for _, c := range changes {

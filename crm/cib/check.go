@@ -65,7 +65,7 @@ type checker struct {
 	tags      map[string]*Tag
 	nodeNames map[string]bool // lower case; also remote and guest nodes
 	derived   map[string][]string
-	known     map[string]string // id -> what has it
+	known     map[string]string // see owner
 	shipped   []string          // roles that need no definition
 }
 
@@ -95,21 +95,22 @@ func (k *checker) value(option string, pos Pos, where, hint, format string, args
 
 func (k *checker) index() {
 	// The maps get their size at once: to let them grow is a third of the time of a check.
-	resources, ids := 0, 0
+	resources := 0
 	EachResource(k.c, func(_, _ *Resource) { resources++ })
-	EachID(k.c, func(string, string, Pos) { ids++ })
 	k.resources = make(map[string]*Resource, resources)
-	k.parents = make(map[string]*Resource, resources)
+	k.parents = make(map[string]*Resource, resources-len(k.c.Resources))
 	k.tags = make(map[string]*Tag)
 	k.nodeNames = make(map[string]bool)
 	k.derived = make(map[string][]string)
-	k.known = make(map[string]string, ids)
 	for i := range k.c.Nodes {
 		k.nodeNames[strings.ToLower(k.c.Nodes[i].Name)] = true
 	}
 	EachResource(k.c, func(r, parent *Resource) {
 		if _, ok := k.resources[r.ID]; !ok {
-			k.resources[r.ID], k.parents[r.ID] = r, parent
+			k.resources[r.ID] = r
+			if parent != nil {
+				k.parents[r.ID] = parent
+			}
 		}
 		if r.Template != "" {
 			k.derived[r.Template] = append(k.derived[r.Template], r.ID)
@@ -128,26 +129,49 @@ func (k *checker) index() {
 
 // ids checks that ids are there, can be carried, and are not given twice.
 func (k *checker) ids() {
-	EachID(k.c, func(id, what string, pos Pos) {
-		if why := badID(id); why != "" {
-			k.error(pos, what+" "+id, "", "%s", why)
-		}
-		if other, taken := k.known[id]; taken {
-			k.error(pos, what+" "+id, "give each object an id of its own", "the id is taken by another %s", other)
-			return
-		}
-		k.known[id] = what
-	})
+	count := 0
+	EachID(k.c, func(string, string, Pos) { count++ })
+	seen := newDistinct(count)
+	sound := true
+	EachID(k.c, func(id, _ string, _ Pos) { sound = sound && badID(id) == "" && seen.add(id) })
+	if !sound {
+		k.wrongIDs()
+	}
 	for _, s := range sections {
 		if s.kind == KindUnknown || s.kind == KindCluster {
 			continue
 		}
-		for _, o := range s.get(k.c) {
-			if o.ID() == "" && (o.Set == nil || o.Set.IDRef == "") {
+		var o Object
+		for i := range s.count(k.c) {
+			if s.at(k.c, i, &o); o.ID() == "" && (o.Set == nil || o.Set.IDRef == "") {
 				k.error(o.Pos(), s.kind, "", "an id is missing")
 			}
 		}
 	}
+}
+
+// wrongIDs names the ids that cannot be carried or are given twice.
+func (k *checker) wrongIDs() {
+	known := map[string]string{} // id -> what has it
+	EachID(k.c, func(id, what string, pos Pos) {
+		if why := badID(id); why != "" {
+			k.error(pos, what+" "+id, "", "%s", why)
+		}
+		if other, taken := known[id]; taken {
+			k.error(pos, what+" "+id, "give each object an id of its own", "the id is taken by another %s", other)
+			return
+		}
+		known[id] = what
+	})
+}
+
+// owner returns what has the id, such as "nvpair"; "" = nothing.
+func (k *checker) owner(id string) string {
+	if k.known == nil {
+		k.known = map[string]string{}
+		EachID(k.c, func(id, what string, _ Pos) { k.known[id] = what })
+	}
+	return k.known[id]
 }
 
 // exists reports whether an id can be meant by a reference to a resource: a resource, a template that has
@@ -204,7 +228,7 @@ func (k *checker) references() {
 		missing := func(hint string) {
 			k.error(r.Pos, where, hint, "%s names the %s %q, which does not exist", r.Field, r.Target, r.To)
 		}
-		if sets == nil {
+		if sets == nil && r.Target != ToResource && r.Target != ToTemplate && r.Target != ToNode && r.Target != ToAny {
 			collect()
 		}
 		switch r.Target {
@@ -232,7 +256,7 @@ func (k *checker) references() {
 				k.warn(r.Pos, where, "", "%s names the node %q, which is not in the configuration", r.Field, r.To)
 			}
 		case ToAny:
-			if k.known[r.To] == "" && k.resources[r.To] == nil && !k.nodeNames[strings.ToLower(r.To)] && !k.nodeID(r.To) {
+			if k.resources[r.To] == nil && k.owner(r.To) == "" && !k.nodeNames[strings.ToLower(r.To)] && !k.nodeID(r.To) {
 				k.error(r.Pos, where, "", "%s names the object %q, which does not exist", r.Field, r.To)
 			}
 		case ToSet:

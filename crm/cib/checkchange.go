@@ -117,7 +117,7 @@ func (c *Configuration) hold(o *Object) {
 func faultless(s *section, o *Object, c *Configuration) bool {
 	doc := &Document{Config: Configuration{Cluster: c.Cluster}}
 	s.put(&doc.Config, []Object{*o})
-	k := checker{doc: doc, c: &doc.Config, known: map[string]string{}}
+	k := checker{doc: doc, c: &doc.Config}
 	k.ids()
 	k.objects()
 	return k.count[Error] == 0

@@ -93,18 +93,25 @@ func (w *Editor) Look(node string, resources []string) {
 	if e.indexed || len(resources) < 2 {
 		return
 	}
-	// Most names of the list are told from the wanted ones by their length and last letter.
-	var ends [256]uint64
+	// Most names of the list are told from the wanted ones by their length and last letters.
+	var ends [4096]bool
+	end := func(id string) *bool {
+		sum := len(id)
+		for i := max(0, len(id)-4); i < len(id); i++ {
+			sum = sum*11 + int(id[i])
+		}
+		return &ends[sum&(len(ends)-1)]
+	}
 	e.known = make(map[string]int32, len(resources))
 	for _, id := range resources {
 		if id != "" {
 			e.known[id] = 0
-			ends[id[len(id)-1]] |= 1 << (len(id) % 64)
+			*end(id) = true
 		}
 	}
 	for i := range list {
 		id := list[i].ID
-		if id == "" || ends[id[len(id)-1]]&(1<<(len(id)%64)) == 0 {
+		if !*end(id) {
 			continue
 		}
 		if at, wanted := e.known[id]; wanted && at == 0 {
@@ -133,8 +140,8 @@ func (w *Editor) History(n int, shown string, fresh ResourceHistory) (h int) {
 			e.known[fresh.ID] = int32(h) + 1
 		}
 	}
-	for len(e.opsOwned) <= h {
-		e.opsOwned = append(slices.Grow(e.opsOwned, max(e.expected-len(e.opsOwned), 0)), false)
+	if len(e.opsOwned) <= h {
+		e.opsOwned = append(e.opsOwned, make([]bool, cap(st.History)-len(e.opsOwned))...)
 	}
 	if !e.opsOwned[h] {
 		st.History[h].Operations = slices.Clone(st.History[h].Operations)
@@ -151,7 +158,12 @@ func (w *Editor) find(st *NodeState, e *nodeEdit, shown, id string) int {
 		}
 		if e.asked++; e.asked <= fewLookups && e.expected == 0 {
 			named := func(name string) int {
-				return slices.IndexFunc(st.History, func(h ResourceHistory) bool { return h.ID == name })
+				for i := range st.History {
+					if st.History[i].ID == name {
+						return i
+					}
+				}
+				return -1
 			}
 			if h := named(shown); h >= 0 || shown == id {
 				return h

@@ -313,6 +313,14 @@ var sections = []section{
 // is given again, and a number where it has none.
 func objectIDs(kind string, list []Object) []string {
 	out := make([]string, len(list))
+	own, all := newDistinct(len(list)), true
+	for i := 0; all && i < len(list); i++ {
+		out[i] = list[i].ID()
+		all = out[i] != "" && own.add(out[i])
+	}
+	if all {
+		return out
+	}
 	seen := make(map[string]bool, len(list))
 	for i := range list {
 		id := list[i].ID()

@@ -177,6 +177,13 @@ func (v *referenceVisitor) resource(r *Resource, depth int) {
 	}
 }
 
+// Refers reports whether the object has a reference to anything.
+func (o *Object) Refers() (any bool) {
+	v := referenceVisitor{visit: func(Reference) { any = true }}
+	v.object(o)
+	return any
+}
+
 // EachResource calls visit for every resource at every level, parents before members, with its parent (nil
 // at the top).
 func EachResource(c *Configuration, visit func(r, parent *Resource)) {

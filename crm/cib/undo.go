@@ -50,12 +50,14 @@ func undoKind(objects []Object, ids []string, changes []Change) []Change {
 		at[id] = i
 	}
 	var out []Change
+	added := make(map[string]bool)
 	moved := make(map[int]bool) // places in the list before -> it must be put back there
 	for i := range changes {
 		c := &changes[i]
 		if b, had := at[c.ID]; had {
 			moved[b] = moved[b] || c.Object == nil || c.Place != PlaceKeep
-		} else if c.Object != nil && !slices.ContainsFunc(out, func(o Change) bool { return o.ID == c.ID }) {
+		} else if c.Object != nil && !added[c.ID] {
+			added[c.ID] = true
 			out = append(out, Change{Kind: c.Kind, ID: c.ID})
 		}
 	}

@@ -85,7 +85,7 @@ func (m *Member) Applied(s *command.State, fresh bool) {
 	if s == nil {
 		return
 	}
-	if len(m.outbox) > 0 && (changed || len(m.outbox) != m.looked) {
+	if len(m.outbox) > 0 && (changed || len(m.outbox) != m.looked && !m.oneMoreAwaited()) {
 		m.settle()
 	}
 	m.looked = len(m.outbox)
@@ -141,6 +141,20 @@ func (m *Member) forget() {
 		}
 	}
 	m.taken, m.pending = taken, len(taken)
+}
+
+// oneMoreAwaited reports whether all that is new in the outbox is one result of a pending action. In the same state nothing is settled then.
+func (m *Member) oneMoreAwaited() bool {
+	r := &m.outbox[len(m.outbox)-1]
+	if len(m.outbox) != m.looked+1 || r.Recurring != nil || r.Local != nil || m.dropped || m.state.Member(m.cfg.Node) == nil {
+		return false
+	}
+	for i := range m.state.Pending {
+		if p := &m.state.Pending[i]; p.ID == r.ID && p.Node == m.cfg.Node {
+			return true
+		}
+	}
+	return false
 }
 
 // settle drops the results that need no further sending: the state shows them, or can never take them.
@@ -220,33 +234,14 @@ func (m *Member) Forgotten() []command.RecurringKey {
 }
 
 func (m *Member) recorded(resource string, call int64) bool {
-	for i := range m.state.Document.Status.Nodes {
-		st := &m.state.Document.Status.Nodes[i]
-		if st.Name != m.cfg.Node {
-			continue
-		}
-		for j := range st.History {
-			if st.History[j].ID != resource {
-				continue
-			}
-			for k := range st.History[j].Operations {
-				if st.History[j].Operations[k].CallID >= call {
-					return true
-				}
-			}
-		}
-	}
-	return false
+	h := m.state.Document.Status.Node(m.cfg.Node).Resource(resource)
+	return h != nil && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool { return op.CallID >= call })
 }
 
 // newestCall is the highest number in the history of this node. It may be that of an earlier process, if the cluster
 // has not let this one join yet; the results of a node alone must count as newer.
 func (m *Member) newestCall() (call int64) {
-	for i := range m.state.Document.Status.Nodes {
-		st := &m.state.Document.Status.Nodes[i]
-		if st.Name != m.cfg.Node {
-			continue
-		}
+	if st := m.state.Document.Status.Node(m.cfg.Node); st != nil {
 		for j := range st.History {
 			for k := range st.History[j].Operations {
 				call = max(call, st.History[j].Operations[k].CallID)
@@ -426,7 +421,7 @@ func (m *Member) Do() []command.Pending {
 // soloInterval is how often a node alone looks again.
 const soloInterval = time.Second
 
-// Tick lets a node without quorum look after itself (design.md, rule 7): it asks the policy with quorum false
+// Tick lets a node without quorum look after itself: it asks the policy with quorum false
 // about the newest document that it has and does the stops and demotes on itself. free says that a question can be
 // answered now.
 func (m *Member) Tick(now time.Duration, wall time.Time, free bool) {

@@ -7,7 +7,7 @@ import (
 )
 
 // relations tells which resources may count on each other: those that orders and colocations join, also by way of others, with all
-// that stand in the same group, clone or bundle. What a resource's state means to one that is not related to it is nothing.
+// that stand in the same group, clone or bundle. Resources that are not related never wait for each other.
 type relations struct {
 	joined map[string]string // id to another one of the same family; the last one stands for all
 }

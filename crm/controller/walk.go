@@ -249,9 +249,13 @@ func (l *Leader) changing(a *transition.Action, own map[command.ActionID]int) (l
 	if a.Resource == nil || a.Fencing() || !changes(a.Task, 0) && a.Task != "notify" && number(a, "CRM_meta_interval") == 0 {
 		return nil
 	}
+	name := familyName(a.Resource.ID)
 	for i := range l.state.Pending {
 		p := &l.state.Pending[i]
-		if _, mine := own[p.ID]; mine || p.Resource == "" || familyName(p.Resource) != familyName(a.Resource.ID) || !changes(p.Task, p.IntervalMS) && p.Task != "notify" {
+		if p.Resource == "" || !strings.HasPrefix(p.Resource, name) || familyName(p.Resource) != name {
+			continue
+		}
+		if _, mine := own[p.ID]; mine || !changes(p.Task, p.IntervalMS) && p.Task != "notify" {
 			continue
 		}
 		if m := l.state.Member(p.Node); m != nil && m.Online && m.Incarnation == p.Incarnation {
@@ -271,7 +275,10 @@ func (w *walker) undone() map[string][]command.Pending {
 	for _, list := range [...][]command.Pending{l.state.Pending, w.dispatch.Actions} {
 		for i := range list {
 			p := &list[i]
-			if _, wanted := l.inFlight[p.ID]; wanted || !changes(p.Task, p.IntervalMS) || p.Task == "start" {
+			if p.Task == "start" || !changes(p.Task, p.IntervalMS) {
+				continue
+			}
+			if _, wanted := l.inFlight[p.ID]; wanted {
 				continue
 			}
 			if name := familyName(p.Resource); l.standing[name] && !l.arriving[name] {

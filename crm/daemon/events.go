@@ -61,7 +61,8 @@ func (e *events) Run(ctx context.Context) {
 		states := e.waiting
 		e.waiting = nil
 		e.mu.Unlock()
-		for _, s := range states {
+		for i, s := range states {
+			states[i] = nil // each may hold a history of its own, and after a start they are many
 			if s.Index != e.before.Index+1 {
 				e.jump(s.Index)
 			} else {
@@ -113,7 +114,7 @@ func (e *events) keep(list []api.Event) {
 			over++
 		}
 		e.first += uint64(over)
-		e.list = append(e.list[:0:0], e.list[over:]...)
+		e.list = append(make([]server.Told, 0, maxEvents+maxEvents/8), e.list[over:]...)
 	}
 	if len(list) > 0 {
 		e.awake()

@@ -74,7 +74,10 @@ func newestRecords(dir string) ([]string, error) {
 		return nil, err
 	}
 	var list []string
-	for line := range bytes.Lines(data) {
+	for _, line := range slices.Backward(slices.Collect(bytes.Lines(data))) {
+		if len(list) == lastWords {
+			break
+		}
 		var r struct {
 			Time  time.Time      `json:"ts"`
 			Event string         `json:"event"`
@@ -90,7 +93,8 @@ func newestRecords(dir string) ([]string, error) {
 		}
 		list = append(list, agents.CleanLine(r.Time.UTC().Format("2006-01-02T15:04:05.000Z")+" "+r.Event+" "+strings.Join(words, " "), lastWordBytes))
 	}
-	return list[max(0, len(list)-lastWords):], nil
+	slices.Reverse(list)
+	return list, nil
 }
 
 // tellLast tells the cluster the newest records from before this start, if the node was fenced since it told of itself last. It reports whether that is settled.

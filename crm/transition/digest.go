@@ -12,6 +12,7 @@ import (
 // tells equal from changed here; it protects nothing.
 func Digest(attrs []Attr) string {
 	var b strings.Builder
+	b.Grow(192) // enough for most
 	b.WriteString(" <parameters")
 	for _, a := range attrs {
 		b.WriteByte(' ')

@@ -1,6 +1,6 @@
 // Package transition holds the action graph that leads from one state of the cluster to another, and
 // walks it: which actions may start now, and what a result changes. The live leader and the simulator
-// use the same walker; only what happens when an action fires differs (design.md, rule 3).
+// use the same walker; only what happens when an action fires differs.
 //
 // The package is pure. A Graph is not changed once it was built; a Progress belongs to one goroutine.
 package transition

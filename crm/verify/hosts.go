@@ -14,7 +14,14 @@ import (
 func FenceDevices(doc *cib.Document) (list []fencing.Device, params []map[string]string) {
 	templates := templatesOf(doc)
 	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		class, own := r.Class, map[string]string{}
+		class, template := r.Class, templates[r.Template]
+		if template != nil {
+			class = template.Class
+		}
+		if r.Kind != cib.Primitive || class != "stonith" {
+			return
+		}
+		own := map[string]string{}
 		add := func(list []cib.AttributeSet) {
 			for i := range list {
 				for _, p := range list[i].Pairs {
@@ -25,14 +32,11 @@ func FenceDevices(doc *cib.Document) (list []fencing.Device, params []map[string
 			}
 		}
 		add(r.Params)
-		if t := templates[r.Template]; t != nil {
-			class = t.Class
-			add(t.Params)
+		if template != nil {
+			add(template.Params)
 		}
-		if r.Kind == cib.Primitive && class == "stonith" {
-			d, _ := fencing.ParseDevice(r.ID, own, fencing.Capabilities{Status: true})
-			list, params = append(list, d), append(params, own)
-		}
+		d, _ := fencing.ParseDevice(r.ID, own, fencing.Capabilities{Status: true})
+		list, params = append(list, d), append(params, own)
 	})
 	return list, params
 }

@@ -3,6 +3,7 @@ package editor
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/agents"
@@ -166,6 +167,9 @@ func based(s *Snapshot, changes []cib.Change) map[string]uint64 {
 	out := make(map[string]uint64, len(changes))
 	for i := range changes {
 		out[changes[i].Key()] = s.State.Objects.Of(changes[i].Key())
+	}
+	if !slices.ContainsFunc(changes, func(c cib.Change) bool { return c.Object != nil && c.Object.Refers() }) {
+		return out
 	}
 	doc, err := cib.Apply(s.Doc, changes)
 	if err != nil {

@@ -59,7 +59,7 @@ func (b *Live) typed(ctx context.Context, base *cib.Document, changes []cib.Chan
 	}
 	for _, kind := range []bool{true, false} { // templates first
 		cib.EachResource(&base.Config, func(r, parent *cib.Resource) {
-			if (r.Kind == cib.Template) == kind {
+			if kind && r.Kind == cib.Template { // of the others, only those that are changed are asked for
 				note(r, parent)
 			}
 		})

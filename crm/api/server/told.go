@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/quorate/quorate/crm/api"
 )
@@ -13,18 +14,20 @@ type Told struct {
 	api.Event
 	Number int  // its place among those of its entry, from 1; 0 = it is fleeting, and has none
 	Last   bool // of its entry
-	head   string
+	head   *toldHead
+}
+
+// toldHead is the lines of an event before its id. They are made when a stream first needs them: often nobody listens.
+type toldHead struct {
+	once sync.Once
+	text string
 }
 
 // Tell makes the events of one entry ready, or some that are in no log.
 func Tell(list []api.Event) []Told {
-	out := make([]Told, len(list))
+	out, heads := make([]Told, len(list)), make([]toldHead, len(list))
 	for i := range list {
-		data, err := json.Marshal(&list[i])
-		if err != nil {
-			continue // an event has nothing in it that JSON lacks
-		}
-		out[i] = Told{Event: list[i], head: "event: " + list[i].Kind + "\ndata: " + string(data) + "\n"}
+		out[i] = Told{Event: list[i], head: &heads[i]}
 		if !list[i].Fleeting() {
 			out[i].Number, out[i].Last = i+1, i+1 == len(list)
 		}
@@ -34,7 +37,12 @@ func Tell(list []api.Event) []Told {
 
 // write appends the event as a stream has it. Where events are numbered each has an id, else the last of an entry alone.
 func (t *Told) write(out []byte, numbered bool) []byte {
-	out = append(out, t.head...)
+	t.head.once.Do(func() {
+		if data, err := json.Marshal(t.Event); err == nil { // an event has nothing in it that JSON lacks
+			t.head.text = "event: " + t.Kind + "\ndata: " + string(data) + "\n"
+		}
+	})
+	out = append(out, t.head.text...)
 	if t.Last || numbered && t.Number > 0 {
 		out = strconv.AppendUint(append(out, "id: "...), t.Index, 10)
 		if !t.Last {

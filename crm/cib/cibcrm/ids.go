@@ -102,7 +102,9 @@ func (s idSet) resource(r *cib.Resource) {
 
 // idsOf collects every id of a configuration.
 func idsOf(c *cib.Configuration) idSet {
-	s := idSet{}
+	count := len(c.Nodes)
+	cib.EachID(c, func(string, string, cib.Pos) { count++ })
+	s := make(idSet, count)
 	s.sets(c.Properties)
 	s.sets(c.ResourceDefaults)
 	s.sets(c.OpDefaults)
