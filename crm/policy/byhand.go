@@ -190,7 +190,7 @@ func noInstance(c *model.Cluster, id string) error {
 // handOperation refuses operations that would do harm or have no sense. present is the resource as the cluster knows it, nil =
 // it does not.
 func handOperation(c *model.Cluster, r, present *model.Resource, node *model.Node, op string) error {
-	clone := cloneOf(r)
+	clone := r.InClone()
 	switch {
 	case r.Replica != nil || r.Connection || r.IsGuestConnection || r.Launcher != nil || r.RemoteNode != nil:
 		return handError("\"crm resource start|stop|restart\" does that", "%s is part of a bundle or of a remote node, which are started and stopped as a whole", r.ID)
@@ -236,7 +236,7 @@ func handOperation(c *model.Cluster, r, present *model.Resource, node *model.Nod
 
 // second refuses the start of what may be active on another node. Instances of an anonymous clone are on any number of nodes.
 func second(c *model.Cluster, r *model.Resource, node *model.Node) error {
-	if p := cloneOf(r); p != nil && !p.Clone.Unique {
+	if p := r.InClone(); p != nil && !p.Clone.Unique {
 		return nil
 	}
 	for _, n := range r.Active {
@@ -258,14 +258,4 @@ func second(c *model.Cluster, r *model.Resource, node *model.Node) error {
 
 func unprobed(r *model.Resource, n *model.Node) error {
 	return &HandError{Message: fmt.Sprintf("it is not known yet whether %s is active on %s", r.ID, n.Name), Hint: "\"crm status\" shows what the cluster still looks for", Passing: true}
-}
-
-// cloneOf returns the clone that a resource is an instance in; nil = none.
-func cloneOf(r *model.Resource) *model.Resource {
-	for p := r.Parent; p != nil; p = p.Parent {
-		if p.Clone != nil {
-			return p
-		}
-	}
-	return nil
 }

@@ -309,12 +309,10 @@ func sure(r *model.Resource) (out []string) {
 }
 
 func cloneOf(r *model.Resource) *model.Resource {
-	for ; r != nil; r = r.Parent {
-		if r.Kind == cib.Clone {
-			return r
-		}
+	if r.Kind == cib.Clone {
+		return r
 	}
-	return nil
+	return r.InClone()
 }
 
 // promoted is the promoted instance of a clone; nil = there is none.

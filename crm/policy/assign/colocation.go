@@ -247,7 +247,7 @@ func influences(c *model.Colocation, x *model.Resource) bool {
 		!c.Primary.Failed && len(c.Primary.Active) == 1 {
 		return false
 	}
-	return c.Influence || !active(x)
+	return c.Influence || !x.AnyActive()
 }
 
 // factor is the share of a score in infinity, in single precision like the numbers it is used with.
@@ -317,7 +317,7 @@ func difference(after, before int32) int32 {
 
 func (a *assigner) applyPrimitive(x, p *model.Resource, c *model.Colocation) {
 	if x.AssignedDone {
-		if (c.DependentRole == model.RoleUnpromoted || c.DependentRole == model.RolePromoted) && promotable(cloneOf(x)) {
+		if (c.DependentRole == model.RoleUnpromoted || c.DependentRole == model.RolePromoted) && promotable(x.InClone()) {
 			a.applyRole(x, p, c)
 		}
 		return

@@ -207,7 +207,7 @@ func (a *assigner) distribute(list []*model.Resource, parent *model.Resource, to
 // decision anew: an instance on a node that it does not want waits until the others have chosen, and those may
 // be drawn to the node by what must not be with them.
 func runningOn(list []*model.Resource, x *model.Resource, n *model.Node) *model.Resource {
-	if x.Parent.Kind != cib.Clone || x.Parent.Clone.Unique || active(x) || x.Kind == cib.Group {
+	if x.Parent.Kind != cib.Clone || x.Parent.Clone.Unique || x.AnyActive() || x.Kind == cib.Group {
 		return nil
 	}
 	for _, y := range list {

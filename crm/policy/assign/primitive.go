@@ -123,7 +123,7 @@ func (a *assigner) choose(r *model.Resource, prefer *model.Node) *model.Node {
 
 // uniqueInstance reports whether r belongs to a globally unique clone.
 func uniqueInstance(r *model.Resource) bool {
-	p := cloneOf(r)
+	p := r.InClone()
 	return p != nil && p.Clone.Unique
 }
 

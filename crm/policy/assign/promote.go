@@ -32,7 +32,7 @@ func (a *assigner) promotionScore(r *model.Resource, n *model.Node, assigned boo
 // scoreApplies reports whether the promotion attribute on n is about the instance r.
 func (a *assigner) scoreApplies(r *model.Resource, n *model.Node) bool {
 	if !r.Unique {
-		if clone := cloneOf(r); clone != nil {
+		if clone := r.InClone(); clone != nil {
 			here, knownHere := siblingOn(clone, r, n)
 			if here == r || here == nil && knownHere {
 				return true

@@ -237,19 +237,6 @@ func nodes(r *model.Resource, of func(*model.Resource) []*model.Node) []*model.N
 	return list
 }
 
-// active reports whether r or a descendant of it is active anywhere.
-func active(r *model.Resource) bool {
-	if len(r.Active) > 0 {
-		return true
-	}
-	for _, child := range r.Children {
-		if active(child) {
-			return true
-		}
-	}
-	return false
-}
-
 // assignedNode is the one node that r was given; nil = none or several.
 func assignedNode(r *model.Resource) *model.Node {
 	if r.Kind == cib.Primitive {
@@ -276,19 +263,6 @@ func failedDeep(r *model.Resource) bool {
 
 // promotable reports whether r is a promotable clone.
 func promotable(r *model.Resource) bool { return r != nil && r.Clone != nil && r.Clone.Promotable }
-
-// cloneOf returns the clone that r is an instance of, or in an instance of; nil = none.
-func cloneOf(r *model.Resource) *model.Resource {
-	for p := r.Parent; p != nil; p = p.Parent {
-		if p.Kind == cib.Clone {
-			return p
-		}
-		if p.Kind == cib.Bundle {
-			return nil
-		}
-	}
-	return nil
-}
 
 // last returns the last member of a group.
 func last(group *model.Resource) *model.Resource { return group.Children[len(group.Children)-1] }

@@ -142,7 +142,7 @@ func (a *assigner) collect(r *model.Resource, seen map[*model.Resource]bool, ord
 	*order = append(*order, r)
 	if r.Kind == cib.Group {
 		members := r.Children
-		if r.GroupUncolocated && cloneOf(r) == nil && len(members) > 1 {
+		if r.GroupUncolocated && r.InClone() == nil && len(members) > 1 {
 			members = members[:1] // which has the group's colocations
 		}
 		for _, member := range members {
@@ -177,7 +177,7 @@ func (a *assigner) needs(x *model.Resource, seen, counted map[*model.Resource]bo
 	counted[x] = true
 	switch x.Kind {
 	case cib.Group:
-		if x.GroupUncolocated && cloneOf(x) == nil {
+		if x.GroupUncolocated && x.InClone() == nil {
 			return nil // what belongs to it stands for itself
 		}
 		for _, member := range x.Children {

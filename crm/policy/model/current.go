@@ -44,3 +44,18 @@ func (r *Resource) ActiveOn(n *Node) bool { return slices.Contains(r.Active, n) 
 
 // KnownOn reports whether the state of r on n is known from the history.
 func (r *Resource) KnownOn(n *Node) bool { return n.Index < len(r.Known) && r.Known[n.Index] }
+
+// AnyActive reports whether r, or something in it, is active anywhere.
+func (r *Resource) AnyActive() bool {
+	return len(r.Active) > 0 || slices.ContainsFunc(r.Children, (*Resource).AnyActive)
+}
+
+// InClone returns the clone that r is an instance of, or in an instance of; nil = none.
+func (r *Resource) InClone() *Resource {
+	for p := r.Parent; p != nil; p = p.Parent {
+		if p.Clone != nil {
+			return p
+		}
+	}
+	return nil
+}

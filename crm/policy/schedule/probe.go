@@ -166,7 +166,7 @@ func (s *scheduler) probePrimitive(r *model.Resource, n *model.Node) bool {
 	} else if r.Role == model.RolePromoted {
 		p.TargetRC = 8
 	}
-	if !p.Runnable && !anyActive(starting) {
+	if !p.Runnable && !starting.AnyActive() {
 		s.orderBefore(p, starting, start, model.Seq|model.Gate)
 	} else if s.starts == nil || !s.starts[r.Index] {
 		if s.starts == nil {
@@ -222,19 +222,6 @@ func (s *scheduler) inRow(r, starting *model.Resource, n *model.Node) bool {
 	}
 	r.Row.Add(n)
 	return true
-}
-
-// anyActive reports whether r, or something in it, is active anywhere.
-func anyActive(r *model.Resource) bool {
-	if len(r.Active) > 0 {
-		return true
-	}
-	for _, child := range r.Children {
-		if anyActive(child) {
-			return true
-		}
-	}
-	return false
 }
 
 func (s *scheduler) probeClone(r *model.Resource, n *model.Node) bool {

@@ -175,8 +175,8 @@ func (s *scheduler) update(t *model.Action) {
 	}
 }
 
-// look does for t what a mere order of t after the probes of a row does: nothing, but that the flags of a collective are
-// stored as it is looked at.
+// look stores the flags of t if it is the action of a group, clone or bundle. That is the only effect of ordering t after the probes
+// of a row.
 func (s *scheduler) look(t *model.Action, row *model.Row) {
 	if t.Resource == nil || t.Resource.Kind == cib.Primitive {
 		return

@@ -64,12 +64,7 @@ func anonymousClone(r *model.Resource) *model.Resource {
 	if r.Unique {
 		return nil
 	}
-	for p := r.Parent; p != nil; p = p.Parent {
-		if p.Clone != nil {
-			return p
-		}
-	}
-	return nil
+	return r.InClone()
 }
 
 // memberOf returns the primitive of an instance with the configured id; nil = none.
