@@ -7,11 +7,9 @@ import (
 	"maps"
 	"os"
 	"os/signal"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -348,6 +346,7 @@ func (o *monOptions) status(v *model.Cluster) status.Options {
 		NoNodes: !o.sections["nodes"], NoResources: !o.sections["resources"],
 		Attributes: o.sections["attributes"], FailCounts: o.sections["failcounts"], Operations: o.sections["operations"], Timing: o.timing,
 		Failures: o.sections["failures"], Sentences: !o.detail, Tickets: o.sections["tickets"],
+		NoStack: !o.sections["stack"], NoLeader: !o.sections["dc"], NoTimes: !o.sections["times"], NoCounts: !o.sections["counts"],
 		Settings: o.sections["options"], Bans: o.sections["bans"], BanPrefix: o.bans, FencingAll: o.sections["fencing-succeeded"],
 	}
 	s.Only.Nodes, s.Only.Resources = chosen(v, o.node), chosen(v, o.resource)
@@ -366,47 +365,8 @@ func chosen(v *model.Cluster, name string) map[string]bool {
 	return set
 }
 
-// summaryParts says which section each line of the summary belongs to, by how the line begins.
-var summaryParts = []struct{ prefix, section string }{
-	{"  * Stack:", "stack"}, {"  * Current DC:", "dc"}, {"  * Last ", "times"},
-	{"  * STONITH of ", "options"}, {"  * Cluster is ", "options"}, {"  * No quorum ", "options"},
-	{"    <stack ", "stack"}, {"    <current_dc ", "dc"}, {"    <last_", "times"},
-	{"    <nodes_configured ", "counts"}, {"    <resources_configured ", "counts"}, {"    <cluster_options ", "options"},
-}
-
-// countsLine is a line of the summary that counts nodes or resources.
-var countsLine = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^  \* [0-9]+ (nodes?|resource instances?) configured`)
-})
-
-// summary leaves out the lines of the summary that are not asked for; "" = all of them.
-func (o *monOptions) summary(text string) string {
-	var b strings.Builder
-	shown := false
-	for line := range strings.Lines(text) {
-		section := ""
-		for _, p := range summaryParts {
-			if strings.HasPrefix(line, p.prefix) {
-				section = p.section
-			}
-		}
-		if section == "" && countsLine().MatchString(line) {
-			section = "counts"
-		}
-		if section != "" && !o.sections[section] {
-			continue
-		}
-		shown = shown || section != ""
-		b.WriteString(line)
-	}
-	if !shown {
-		return ""
-	}
-	return b.String()
-}
-
 func (m *mon) text(v *model.Cluster, o status.Options) string {
-	head := m.o.summary(status.Summary(v, o))
+	head := status.Summary(v, o)
 	body := status.Text(v, o)
 	if head != "" && body != "" {
 		head += "\n"
@@ -416,7 +376,7 @@ func (m *mon) text(v *model.Cluster, o status.Options) string {
 
 func (m *mon) xml(v *model.Cluster, o status.Options) string {
 	o.Depth = 1
-	summary := m.o.summary(status.SummaryXML(v, 1))
+	summary := status.SummaryPartsXML(v, o)
 	body := summary + status.XML(v, o)
 	if m.o.legacyXML {
 		return "<crm_mon version=\"" + toolVersion + "\">\n" + body + "</crm_mon>\n"

@@ -155,23 +155,35 @@ func (p *printer) bans() {
 }
 
 // Summary writes the heading that the field's crm_mon begins with: who leads, when the configuration was
-// changed last, how much there is. The first line is "Cluster Summary:".
+// changed last, how much there is. The first line is "Cluster Summary:"; "" = no part of it is asked for.
 func Summary(c *model.Cluster, o Options) string {
+	if o.noSummary() {
+		return ""
+	}
 	p := &printer{c: c, o: o}
 	p.summary()
 	return p.b.String()
 }
 
+func (o *Options) noSummary() bool {
+	return o.NoStack && o.NoLeader && o.NoTimes && o.NoCounts && !o.Settings
+}
+
 func (p *printer) summary() {
 	c := p.c
 	p.section("Cluster Summary")
+	unless := func(hidden bool, line string) {
+		if !hidden {
+			p.item(1, line)
+		}
+	}
 	stack := c.Options.Properties["cluster-infrastructure"]
 	if stack == "" {
 		stack = "unknown"
 	}
-	p.item(1, "Stack: "+stack)
+	unless(p.o.NoStack, "Stack: "+stack)
 	if dc := currentDC(c); dc == nil {
-		p.item(1, "Current DC: NONE")
+		unless(p.o.NoLeader, "Current DC: NONE")
 	} else {
 		version, quorum := c.Options.Properties["dc-version"], "partition with quorum"
 		if version == "" {
@@ -180,9 +192,9 @@ func (p *printer) summary() {
 		if !c.Options.Quorate {
 			quorum = "partition WITHOUT quorum"
 		}
-		p.item(1, fmt.Sprintf("Current DC: %s (version %s) - %s", p.nodeName(dc), version, quorum))
+		unless(p.o.NoLeader, fmt.Sprintf("Current DC: %s (version %s) - %s", p.nodeName(dc), version, quorum))
 	}
-	p.item(1, "Last updated: "+p.localTime(c.Now.Unix()))
+	unless(p.o.NoTimes, "Last updated: "+p.localTime(c.Now.Unix()))
 	if h := &c.Doc.Head; h.LastWritten != "" {
 		line := "Last change:  " + h.LastWritten
 		if h.UpdateUser != "" {
@@ -194,9 +206,9 @@ func (p *printer) summary() {
 		if h.UpdateOrigin != "" {
 			line += " on " + h.UpdateOrigin
 		}
-		p.item(1, line)
+		unless(p.o.NoTimes, line)
 	}
-	p.item(1, plural(len(c.Nodes), "node", "nodes")+" configured")
+	unless(p.o.NoCounts, plural(len(c.Nodes), "node", "nodes")+" configured")
 	total, disabled, blocked := Instances(c)
 	line := plural(total, "resource instance", "resource instances") + " configured"
 	switch {
@@ -207,7 +219,7 @@ func (p *printer) summary() {
 	case blocked > 0:
 		line += fmt.Sprintf(" (%d BLOCKED from further action due to failure)", blocked)
 	}
-	p.item(1, line)
+	unless(p.o.NoCounts, line)
 	if p.o.Settings {
 		p.settings()
 	}

@@ -29,6 +29,8 @@ type Options struct {
 	NoPlaces             bool // primitives without the nodes where they are
 	Settings             bool // in the summary: the cluster options that matter most
 
+	NoStack, NoLeader, NoTimes, NoCounts bool // leave these parts of the summary out
+
 	// How nodes and resources are shown.
 	ByNode     bool // resources below the node where they are active
 	ActiveOnly bool // leave out what is not active

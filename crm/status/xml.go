@@ -148,8 +148,16 @@ func XML(c *model.Cluster, o Options) string {
 
 // SummaryXML returns the summary element that the field's crm_mon begins with.
 func SummaryXML(c *model.Cluster, depth int) string {
-	x := &xmlWriter{XMLWriter: NewXML(depth), c: c}
-	x.summary()
+	return SummaryPartsXML(c, Options{Depth: depth, Settings: true})
+}
+
+// SummaryPartsXML is SummaryXML with the parts that the options ask for; "" = none.
+func SummaryPartsXML(c *model.Cluster, o Options) string {
+	if o.noSummary() {
+		return ""
+	}
+	x := &xmlWriter{XMLWriter: NewXML(o.Depth), c: c}
+	x.summary(o)
 	return x.b.String()
 }
 
@@ -159,26 +167,31 @@ type xmlWriter struct {
 	o Options
 }
 
-func (x *xmlWriter) summary() {
+func (x *xmlWriter) summary(o Options) {
 	c := x.c
 	x.Open("summary")
+	unless := func(hidden bool, name string, attributes ...string) {
+		if !hidden {
+			x.Empty(name, attributes...)
+		}
+	}
 	stack := c.Options.Properties["cluster-infrastructure"]
 	if stack == "" {
 		stack = "unknown"
 	}
-	x.Empty("stack", "type", stack)
+	unless(o.NoStack, "stack", "type", stack)
 	if dc := currentDC(c); dc == nil {
-		x.Empty("current_dc", "present", "false")
+		unless(o.NoLeader, "current_dc", "present", "false")
 	} else {
-		x.Empty("current_dc", "present", "true", "version", c.Options.Properties["dc-version"], "name", dc.Name, "id", dc.ID,
+		unless(o.NoLeader, "current_dc", "present", "true", "version", c.Options.Properties["dc-version"], "name", dc.Name, "id", dc.ID,
 			"with_quorum", strconv.FormatBool(c.Options.Quorate), "mixed_version", "false")
 	}
 	h := &c.Doc.Head
-	x.Empty("last_update", "time", localTime(c, c.Now.Unix()))
-	x.Empty("last_change", "time", h.LastWritten, "user", h.UpdateUser, "client", h.UpdateClient, "origin", h.UpdateOrigin)
+	unless(o.NoTimes, "last_update", "time", localTime(c, c.Now.Unix()))
+	unless(o.NoTimes, "last_change", "time", h.LastWritten, "user", h.UpdateUser, "client", h.UpdateClient, "origin", h.UpdateOrigin)
 	total, disabled, blocked := Instances(c)
-	x.Empty("nodes_configured", "number", strconv.Itoa(len(c.Nodes)))
-	x.Empty("resources_configured", "number", strconv.Itoa(total), "disabled", strconv.Itoa(disabled), "blocked", strconv.Itoa(blocked))
+	unless(o.NoCounts, "nodes_configured", "number", strconv.Itoa(len(c.Nodes)))
+	unless(o.NoCounts, "resources_configured", "number", strconv.Itoa(total), "disabled", strconv.Itoa(disabled), "blocked", strconv.Itoa(blocked))
 	var a attributes
 	a.flag("stonith-enabled", c.Options.FencingEnabled)
 	a.flag("symmetric-cluster", c.Options.Symmetric)
@@ -187,7 +200,7 @@ func (x *xmlWriter) summary() {
 	a.flag("stop-all-resources", c.Options.StopAll)
 	a.add("stonith-timeout-ms", strconv.FormatInt(c.Options.FencingTimeoutMS, 10))
 	a.add("priority-fencing-delay-ms", strconv.FormatInt(c.Options.PriorityFencingDelay*1000, 10))
-	x.Empty("cluster_options", a...)
+	unless(!o.Settings, "cluster_options", a...)
 	x.Close("summary")
 }
 
