@@ -33,6 +33,7 @@ var parts = []part{
 	{"writes", 100, "10s", false, writes},
 	{"attributes", 100, "10s", false, attributes},
 	{"soak", 10, "10s", false, soak},
+	{"scale-simulate", 0, scaleInterval, false, simulations}, // while the lab is small: the peak memory of a child starts at that of its parent
 	{"scale-1000", 0, scaleInterval, false, scale(1000, 3, nil)},
 	{"scale-2000", 0, scaleInterval, false, scale(2000, 6, loseThird)},
 	{"scale-5000", 0, scaleInterval, false, scale(5000, 15, oneMore)},
