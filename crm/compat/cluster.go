@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/compat/early"
 	"github.com/quorate/quorate/crm/helper"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
@@ -48,28 +50,43 @@ func open() (*cluster, func(), error) { return openWith(false) }
 
 // openWith is open, or with stale what this node has without asking the leader.
 func openWith(stale bool) (*cluster, func(), error) {
+	return openBy(func(c *cluster) error { return c.load(stale) })
+}
+
+// openBy loads the file that the tools work on, or has fetch get what is needed of the running cluster.
+func openBy(fetch func(*cluster) error) (*cluster, func(), error) {
+	file, err := workFile()
+	if err != nil {
+		return nil, nil, err
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	c := &cluster{ctx: ctx}
-	if file, err := workFile(); err != nil {
-		cancel()
-		return nil, nil, err
-	} else if file != "" {
+	if file != "" {
 		c.backend = &editor.File{Path: file}
+		err = c.load(false)
 	} else {
 		c.client = connect()
 		c.backend = &editor.Live{Client: c.client}
+		err = fetch(c)
 	}
-	load := c.backend.Load
-	if live, ok := c.backend.(*editor.Live); ok && stale {
-		load = func(ctx context.Context) (*editor.Snapshot, error) { return live.Fetch(ctx, true) }
-	}
-	snap, err := load(ctx)
 	if err != nil {
 		cancel()
 		return nil, nil, unopened(err, c.client != nil)
 	}
-	c.state, c.doc, c.old = snap.State, snap.Doc, stale && c.client != nil
 	return c, cancel, nil
+}
+
+// load gets the whole document.
+func (c *cluster) load(stale bool) error {
+	load := c.backend.Load
+	if live, ok := c.backend.(*editor.Live); ok && stale {
+		load = func(ctx context.Context) (*editor.Snapshot, error) { return live.Fetch(ctx, true) }
+	}
+	snap, err := load(c.ctx)
+	if err == nil {
+		c.state, c.doc, c.old = snap.State, snap.Doc, stale
+	}
+	return err
 }
 
 // workFile is the file that the tools work on: a shadow, or what CIB_file names; "" = the running cluster.
@@ -96,44 +113,51 @@ func unopened(err error, live bool) error {
 // openAttribute is openWith for work with one transient attribute: agents do it with each monitor, so no more than that is
 // fetched of a running cluster.
 func openAttribute(name string, stale bool) (*cluster, func(), error) {
-	if file, err := workFile(); file != "" || err != nil {
-		return open()
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
-	c := &cluster{ctx: ctx, client: connect()}
-	c.backend = &editor.Live{Client: c.client}
-	err := c.reload(name, stale)
+	return openBy(func(c *cluster) error {
+		err := c.reload(name, stale)
+		if answered(err, api.CodeBad) {
+			return c.load(false) // the daemon is of the first release
+		}
+		return err
+	})
+}
+
+// answered reports whether the error is the daemon's answer with that code.
+func answered(err error, code string) bool {
 	var refused *client.Error
-	if errors.As(err, &refused) && refused.Reply.Code == api.CodeBad {
-		cancel()
-		return open() // the daemon is of the first release
-	}
+	return errors.As(err, &refused) && refused.Reply.Code == code
+}
+
+// earlyOutcome waits for what comes of the change that package early has sent.
+func (c *cluster) earlyOutcome() error {
+	defer early.Asked.Close()
+	asked, err := net.FileConn(early.Asked)
 	if err != nil {
-		cancel()
-		return nil, nil, unopened(err, true)
+		return err
 	}
-	return c, cancel, nil
+	return c.client.Outcome(c.ctx, asked)
 }
 
 // changeTransient sets a transient attribute of the node that is named as for cluster.node, with as few requests as there can be.
-func changeTransient(a command.Attribute, node string) (err error) {
-	ctx, end := context.WithTimeout(context.Background(), askTimeout)
-	defer end()
-	c := &cluster{ctx: ctx}
-	if file, err := workFile(); file == "" && err == nil {
-		c.client = connect()
-	} else if c, end, err = open(); err != nil {
+func changeTransient(a command.Attribute, node string) error {
+	c, end, err := openBy(func(*cluster) error { return nil })
+	if err != nil {
 		return err
-	} else {
-		defer end()
 	}
-	if !a.Write && !a.KeepValue {
-		a.Node, err = c.node(node)
+	defer end()
+	if early.Asked != nil {
+		err = c.earlyOutcome()
 	}
-	if err == nil {
-		err = c.setTransient(a)
+	// A daemon of the first release does not fill in its own node.
+	if early.Asked == nil || namedNode(node) == "" && answered(err, api.CodeRefused) {
+		if !a.Write && !a.KeepValue {
+			a.Node, err = c.node(node)
+		}
+		if err == nil {
+			err = c.setTransient(a)
+		}
 	}
-	if err != nil && c.client != nil && ctx.Err() == nil {
+	if err != nil && c.client != nil && c.ctx.Err() == nil {
 		if why := c.reload(a.Name, true); errors.Is(why, editor.ErrNoCluster) {
 			err = why
 		}
@@ -161,12 +185,17 @@ func (c *cluster) local() (*api.Local, error) {
 	return c.client.Local(c.ctx)
 }
 
+// namedNode is the node that the caller or its agent names; "" = neither does.
+func namedNode(name string) string {
+	if name != "" && name != "auto" && name != "localhost" {
+		return name
+	}
+	return os.Getenv("OCF_RESKEY_CRM_meta_on_node")
+}
+
 // node returns name, or when it is empty the node on which the tool runs: an agent's node, or the daemon's.
 func (c *cluster) node(name string) (string, error) {
-	if name != "" && name != "auto" && name != "localhost" {
-		return name, nil
-	}
-	if name = os.Getenv("OCF_RESKEY_CRM_meta_on_node"); name != "" {
+	if name = namedNode(name); name != "" {
 		return name, nil
 	}
 	l, err := c.local()

@@ -367,6 +367,12 @@ func (p *process) backend() server.Backend {
 			}
 			return b.CIB(ctx, linear)
 		},
+		Node: func() string {
+			if inst := p.current(); inst != nil {
+				return inst.name
+			}
+			return ""
+		},
 		Local: func() api.Local {
 			b, err := with()
 			if err != nil {

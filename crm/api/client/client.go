@@ -114,6 +114,22 @@ func (c *Client) do(ctx context.Context, method, path string, body, reply any) e
 	if err != nil {
 		return c.unreachable(err)
 	}
+	return c.read(ctx, res, reply)
+}
+
+// Outcome reads the answer to a request that was sent on the connection by other means, and closes it.
+func (c *Client) Outcome(ctx context.Context, asked net.Conn) error {
+	defer asked.Close()
+	res, err := c.talk(ctx, &conn{Conn: asked, in: bufio.NewReader(asked)}, nil)
+	if err != nil {
+		return c.unreachable(ended(ctx, err))
+	}
+	res.keep = false
+	return c.read(ctx, res, nil)
+}
+
+// read takes the body of an answer.
+func (c *Client) read(ctx context.Context, res *response, reply any) error {
 	defer res.close()
 	data, err := res.all()
 	if err != nil {

@@ -133,11 +133,14 @@ func (c *Client) exchange(ctx context.Context, r *request) (*response, error) {
 	}
 }
 
-// talk carries out a request on a connection, up to the head of the answer.
+// talk carries out a request on a connection, up to the head of the answer; nil = it was sent already.
 func (c *Client) talk(ctx context.Context, cn *conn, r *request) (*response, error) {
 	// A deadline that has passed wakes whoever reads or writes.
 	stop := context.AfterFunc(ctx, func() { _ = cn.SetDeadline(time.Unix(1, 0)) })
-	_, sent := cn.Write(r.text())
+	var sent error
+	if r != nil {
+		_, sent = cn.Write(r.text())
+	}
 	// Who refuses a connection answers without reading, and closes it.
 	res, err := readHead(cn.in)
 	if err != nil {

@@ -67,6 +67,7 @@ type Backend struct {
 	// CIB returns the document as Pacemaker's XML.
 	CIB     func(ctx context.Context, linear bool) ([]byte, error)
 	Local   func() api.Local
+	Node    func() string // its name alone, which costs nothing
 	Token   func(ctx context.Context, r api.TokenRequest, actor string) (api.TokenReply, error)
 	Stop    func(ctx context.Context, actor string) error
 	Recover func(ctx context.Context, r api.RecoverRequest, actor string) (api.RecoverReply, error)
@@ -596,6 +597,9 @@ func (s *Server) propose(w http.ResponseWriter, r *http.Request, id acl.Identity
 	e, err := readEntry(r)
 	if err != nil {
 		return err
+	}
+	if len(e.Attributes) == 1 && e.Attributes[0].Node == "" && r.URL.Query().Get("node") == "own" {
+		e.Attributes[0].Node = s.cfg.Backend.Node()
 	}
 	if index, same := s.needless(r, id, e); same {
 		return write(w, r, api.ProposeReply{Index: index})
