@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -191,6 +192,7 @@ func (c *Client) write(ctx context.Context) {
 		case <-c.flush:
 		case m := <-c.out:
 			first = &m
+			runtime.Gosched() // who is about to send, too, shares the write
 		}
 		frames, err := c.gather(first)
 		if err == nil && len(frames) > 0 {

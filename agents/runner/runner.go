@@ -203,19 +203,25 @@ func (r *Runner) Recover(l *subprocess.Launcher) error {
 type link struct {
 	conn net.Conn
 	mu   sync.Mutex // held while a frame is written
+
+	unsynced unsynced
 }
 
-func (l *link) send(m Message) error {
-	frame, err := encode(m)
-	if err != nil {
-		return err
+func (l *link) send(list ...Message) error {
+	var frames []byte
+	for _, m := range list {
+		frame, err := encode(m)
+		if err != nil {
+			return err
+		}
+		frames = append(frames, frame...)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 		return err
 	}
-	if _, err := l.conn.Write(frame); err != nil {
+	if _, err := l.conn.Write(frames); err != nil {
 		// A frame may have gone out in part; nothing can follow it.
 		l.conn.Close()
 		return err
@@ -254,7 +260,10 @@ func (r *Runner) Serve(ctx context.Context, conn net.Conn) error {
 		}
 		return fmt.Errorf("greet node process: %w", err)
 	}
-	for {
+	for taken := 0; ; taken++ {
+		if (in.Buffered() == 0 || taken%syncEvery == 0) && l.unsynced.due() {
+			r.beside(func() { r.confirm(l) })
+		}
 		m, err := readMessage(in)
 		if err == nil {
 			err = r.take(l, m)
@@ -600,12 +609,11 @@ func (r *Runner) audit(l *link, m Message) error {
 	if event := m.Record.Event; strings.HasPrefix(event, "agent-") || strings.HasPrefix(event, "fence-start") || strings.HasPrefix(event, "fence-run") || strings.HasPrefix(event, "runner-") {
 		err = fmt.Errorf("event %q: %w: it belongs to the runner", agents.CleanLine(event, 64), audit.ErrRecord)
 	} else {
-		data := map[string]any{"source": "node"}
-		for name, value := range m.Record.Data {
-			if name != "source" {
-				data[name] = value
-			}
+		data := m.Record.Data
+		if data == nil {
+			data = map[string]any{}
 		}
+		data["source"] = "node"
 		head, err = r.cfg.Audit.Append(event, data, false)
 	}
 	if m.Seq == 0 {
@@ -614,22 +622,13 @@ func (r *Runner) audit(l *link, m Message) error {
 		}
 		return nil
 	}
-	reply := func() {
-		answer := Message{Kind: KindAnswer, Seq: m.Seq, Head: &Head{head.Node, head.Seq, head.Hash}}
-		if err == nil && m.Durable {
-			err = r.cfg.Audit.Sync(head.Seq)
-		}
-		if err != nil {
-			answer.Head, answer.Error = nil, agents.CleanLine(err.Error(), maxError)
-		}
-		if err := l.send(answer); err != nil {
-			r.log.Debug("answer not delivered", "error", err)
-		}
+	answer := Message{Kind: KindAnswer, Seq: m.Seq, Head: &Head{head.Node, head.Seq, head.Hash}}
+	if err != nil {
+		answer.Head, answer.Error = nil, agents.CleanLine(err.Error(), maxError)
+	} else if m.Durable {
+		l.unsynced.add(answer)
+		return nil
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.closed {
-		r.wg.Go(reply)
-	}
+	r.beside(func() { r.reply(l, answer) })
 	return nil
 }

@@ -56,7 +56,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -494,10 +493,6 @@ func (l *Log) append(event string, data map[string]any) error {
 	if l.broken != nil {
 		return l.broken
 	}
-	clean, err := normal(data, 0)
-	if err != nil {
-		return err
-	}
 	if l.torn >= 0 {
 		if err := l.repair(); err != nil {
 			return err
@@ -516,7 +511,7 @@ func (l *Log) append(event string, data map[string]any) error {
 			return l.broken
 		}
 	}
-	return l.write(event, clean.(map[string]any))
+	return l.write(event, data)
 }
 
 // write encodes and writes one record.
@@ -538,36 +533,6 @@ func (l *Log) write(event string, data map[string]any) error {
 	l.prev = lineHash(line)
 	l.uncovered++
 	return nil
-}
-
-func (l *Log) encode(event string, data map[string]any) ([]byte, error) {
-	// The key "hash" stands between these two parts, so that each is encoded once.
-	begin, err := canonical(map[string]any{
-		"boot":  strings.ToValidUTF8(l.cfg.Boot, "\uFFFD"),
-		"data":  data,
-		"event": event,
-	})
-	if err != nil {
-		return nil, err
-	}
-	end, err := canonical(map[string]any{
-		"mono": l.cfg.Mono().Nanoseconds(),
-		"node": strings.ToValidUTF8(l.cfg.Node, "\uFFFD"),
-		"prev": l.prev,
-		"seq":  l.seq + 1,
-		"ts":   l.cfg.Now().UTC().Format(time.RFC3339Nano),
-		"v":    1,
-	})
-	if err != nil {
-		return nil, err
-	}
-	begin, end = begin[:len(begin)-1], end[1:] // without the closing and the opening brace
-	hash := lineHash(slices.Concat(begin, []byte(","), end))
-	line := slices.Concat(begin, []byte(`,"hash":"`), []byte(hash), []byte(`",`), end)
-	if len(line) >= MaxRecord {
-		return nil, fmt.Errorf("record of %d bytes: %w: at most %d", len(line), ErrRecord, MaxRecord)
-	}
-	return line, nil
 }
 
 // repair marks a torn tail.
@@ -778,58 +743,6 @@ func (l *Log) Close() error {
 	}
 	l.broken = ErrClosed
 	return errors.Join(err, l.file.Close(), l.lock.Release())
-}
-
-// canonical encodes a value that went through normal.
-func canonical(v any) ([]byte, error) {
-	var buf bytes.Buffer
-	e := json.NewEncoder(&buf)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
-		return nil, fmt.Errorf("encode audit record: %w", err)
-	}
-	return bytes.TrimSuffix(buf.Bytes(), []byte("\n")), nil
-}
-
-// normal checks the types of a value and makes its strings valid UTF-8, since the encoder would write an
-// escape in place of a bad byte, which is not what a verifier writes for the character that it reads.
-func normal(v any, depth int) (any, error) {
-	if depth > MaxDepth {
-		return nil, fmt.Errorf("data nested deeper than %d: %w", MaxDepth, ErrRecord)
-	}
-	switch v := v.(type) {
-	case string:
-		return strings.ToValidUTF8(v, "\uFFFD"), nil
-	case bool, int, int32, int64, uint16, uint32, uint64:
-		return v, nil
-	case []string:
-		list := make([]any, len(v))
-		for i, s := range v {
-			list[i] = strings.ToValidUTF8(s, "\uFFFD")
-		}
-		return list, nil
-	case []any:
-		list := make([]any, len(v))
-		for i, e := range v {
-			n, err := normal(e, depth+1)
-			if err != nil {
-				return nil, err
-			}
-			list[i] = n
-		}
-		return list, nil
-	case map[string]any:
-		object := make(map[string]any, len(v))
-		for _, name := range slices.Sorted(maps.Keys(v)) {
-			n, err := normal(v[name], depth+1)
-			if err != nil {
-				return nil, err
-			}
-			object[strings.ToValidUTF8(name, "\uFFFD")] = n
-		}
-		return object, nil
-	}
-	return nil, fmt.Errorf("value of type %T: %w: strings, booleans, integers, lists and objects only", v, ErrRecord)
 }
 
 func lineHash(line []byte) string {

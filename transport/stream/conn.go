@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime"
 	"sync"
 	"time"
 
@@ -354,6 +355,7 @@ func (c *conn) writeLoop() {
 		default:
 			select {
 			case <-c.wake:
+				runtime.Gosched() // who is about to send, too, shares the write; else the first one's message would always go alone
 			case <-c.closed:
 				return
 			}
