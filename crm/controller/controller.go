@@ -72,6 +72,7 @@ type Leader struct {
 	dirtyAt     time.Duration // when Tick saw that first; 0 = it has not
 	configured  bool          // the configuration was changed since; see configPause
 	burst       bool          // so soon that the change has to wait
+	futile      int           // decisions in a row that came soon after each other, and had nothing to do
 	pause       time.Duration // after the last decision, for changes of the configuration
 	decidedAt   time.Duration
 	graph       *transition.Graph
@@ -118,9 +119,10 @@ type Leader struct {
 
 // sinceAsked is what was applied since the question was asked.
 type sinceAsked struct {
-	finished []command.Finished
-	facts    bool // something that actions rely on has changed
-	config   bool
+	attributes bool // of nodes were changed, and wait for configPause
+	finished   []command.Finished
+	facts      bool // something that actions rely on has changed
+	config     bool
 }
 
 // tail is an overtaken transition. Of it run notifications of the highest priority, and all that the present decision wants in just the same way.
@@ -156,6 +158,8 @@ type DecisionRecord struct {
 const (
 	configPause    = 10 * time.Millisecond
 	maxConfigPause = 80 * time.Millisecond
+	// attributeBurst is after how many futile decisions the pause holds for node attributes, too.
+	attributeBurst = 5
 )
 
 // longDecision is the time after which Failure says that a decision is still under way. The longest that was measured,
@@ -207,6 +211,10 @@ func (l *Leader) Applied(s *command.State, outcomes []command.Outcome) {
 		}
 		switch {
 		case o.Kind == command.KindDispatch:
+		case o.Kind == command.KindAttributes && o.DecisionNeeded && !o.MembersChanged && l.futile >= attributeBurst && len(l.state.Pending) == 0:
+			// Nothing goes on by the old values, so a burst of new ones is like one of the configuration.
+			l.burst = l.burst || l.now < l.nextConfig() || l.asked != nil
+			l.configured, l.since.attributes = true, true
 		case o.DecisionNeeded || o.MembersChanged:
 			l.dirty = true
 		case o.ConfigChanged:
@@ -517,6 +525,9 @@ func (l *Leader) propose(e *command.Entry, wall time.Time) {
 
 // ask makes the question what to do.
 func (l *Leader) ask(now time.Duration, wall time.Time) {
+	if now > l.nextConfig()+maxConfigPause {
+		l.futile = 0
+	}
 	l.dirty, l.dirtyAt, l.configured = false, 0, false
 	l.asked = &Question{State: l.state, Node: l.cfg.Node, Now: wall}
 	l.question, l.askedAt, l.since = l.asked, now, sinceAsked{}
@@ -557,6 +568,10 @@ func (l *Leader) Decided(a *Answer, now time.Duration) {
 		l.pause = configPause
 	}
 	l.burst = false
+	if l.futile++; rec.Actions > 0 || rec.Err != "" || rec.Overtaken {
+		l.futile = 0
+	}
+	l.dirty = l.dirty || since.attributes && rec.Actions > 0
 	l.records = append(l.records, rec)
 	switch {
 	case rec.Overtaken:

@@ -318,3 +318,36 @@ func TestLeader_StopEndsBeforeTheWalk(t *testing.T) {
 	b.ask()
 	b.expect("of an answer that relies on a", b.propose())
 }
+
+func TestLeader_BurstOfAttributes(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "n1", "n2", "n3")
+	b.settle()
+	b.l.Records()
+	set := func() {
+		b.apply(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{{Node: "n1", Name: "a", Value: "value++"}}})
+	}
+	for i := range 220 {
+		if i < 200 {
+			set()
+		}
+		b.now += 5 * time.Millisecond
+		if b.ask(); b.asked != nil {
+			b.answer()
+		}
+	}
+	if recs := b.l.Records(); len(recs) > 25 || recs[len(recs)-1].Index != b.s.Index {
+		t.Errorf("%d decisions in a second, the last on index %d of %d", len(recs), recs[len(recs)-1].Index, b.s.Index)
+	}
+	b.now += time.Second
+	b.graph = graph(op(1, "a_start_0 n1"))
+	for _, when := range []string{"after a second of quiet", "while an action is under way"} {
+		set()
+		if b.ask(); b.asked == nil {
+			t.Fatalf("a change %s is not decided on at once", when)
+		}
+		b.answer()
+		b.ask()
+		b.propose()
+	}
+}
