@@ -53,7 +53,7 @@ type ClientConfig struct {
 type Client struct {
 	cfg  ClientConfig
 	conn net.Conn
-	out  chan Message
+	out  chan *Message
 	gone chan struct{} // closed when the connection has ended
 	// level is that of the runner. Nothing of a higher one is sent before its hello.
 	level   atomic.Int64
@@ -78,7 +78,7 @@ func NewClient(conn net.Conn, cfg ClientConfig) *Client {
 	if cfg.OnResult == nil {
 		cfg.OnResult = func(agents.Result) {}
 	}
-	c := &Client{cfg: cfg, conn: conn, out: make(chan Message, clientQueue), gone: make(chan struct{}), greeted: make(chan struct{}), waiting: map[uint64]chan Message{}, flush: make(chan struct{}, 1)}
+	c := &Client{cfg: cfg, conn: conn, out: make(chan *Message, clientQueue), gone: make(chan struct{}), greeted: make(chan struct{}), waiting: map[uint64]chan Message{}, flush: make(chan struct{}, 1)}
 	c.acked = time.AfterFunc(ackTime, func() {
 		select {
 		case c.flush <- struct{}{}:
@@ -191,7 +191,7 @@ func (c *Client) write(ctx context.Context) {
 			return
 		case <-c.flush:
 		case m := <-c.out:
-			first = &m
+			first = m
 			runtime.Gosched() // who is about to send, too, shares the write
 		}
 		frames, err := c.gather(first)
@@ -231,7 +231,7 @@ func (c *Client) gather(first *Message) (frames []byte, err error) {
 	for err == nil && len(frames) < writeBatch {
 		select {
 		case m := <-c.out:
-			add(m)
+			add(*m)
 			continue
 		default:
 		}
@@ -247,7 +247,7 @@ func (c *Client) send(m Message) error {
 	default:
 	}
 	select {
-	case c.out <- m:
+	case c.out <- &m:
 		return nil
 	default:
 		return ErrFull
