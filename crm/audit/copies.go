@@ -142,10 +142,14 @@ func (c *Copies) end(member uint16, now time.Time) (*copyEnd, error) {
 	}
 	for i := len(names) - 1; i >= 0 && end.file == ""; i-- {
 		path := filepath.Join(end.Dir, names[i])
+		var last []byte
 		err := fileLinks(path, 0, func(l link, line []byte, at int64) bool {
-			end.next, end.file, end.size = link{l.seq + 1, lineHash(line)}, path, at
+			end.next.seq, end.file, end.size, last = l.seq+1, path, at, append(last[:0], line...)
 			return true
 		})
+		if end.file != "" {
+			end.next.prev = lineHash(last)
+		}
 		if err == nil && end.file == "" {
 			err = os.Remove(path)
 		} else if err == nil {

@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -65,7 +64,8 @@ func (s *search) add(p *transition.Progress) {
 			continue
 		}
 		if m := s.l.state.Member(carrier(a)); m != nil && m.Online { // the node answers, or is fenced
-			family, q := s.l.family(a.Resource.ID), pendingOf(a)
+			// Enough to name it: there may be thousands, and they are listed in each walk.
+			family, q := s.l.family(a.Resource.ID), command.Pending{Task: a.Task, Key: a.Key, Node: a.Node, Resource: a.Resource.ID}
 			s.families[family] = append(s.families[family], q)
 			s.all = append(s.all, q)
 		}
@@ -77,9 +77,12 @@ func (s *search) failed(family string) bool {
 	if s.sick == nil {
 		s.sick = map[string]bool{}
 		for i := range s.l.state.Document.Status.Nodes {
-			for _, h := range s.l.state.Document.Status.Nodes[i].History {
-				if slices.ContainsFunc(h.Operations, failure) {
-					s.sick[s.l.family(h.ID)] = true
+			list := s.l.state.Document.Status.Nodes[i].History
+			for h := range list {
+				for k := range list[h].Operations {
+					if op := &list[h].Operations[k]; failure(op) && !strings.HasSuffix(op.ID, "_last_failure_0") { // that one is a former failure
+						s.sick[s.l.family(list[h].ID)] = true
+					}
 				}
 			}
 		}
@@ -87,9 +90,9 @@ func (s *search) failed(family string) bool {
 	return s.sick[family]
 }
 
-// failure reports whether an operation says that its resource is not well. That of a former failure is kept apart in the history.
-func failure(op cib.HistoryOp) bool {
-	if strings.HasSuffix(op.ID, "_last_failure_0") || op.Status < 0 || op.Status == command.StatusCancelled {
+// failure reports whether an operation says that its resource is not well.
+func failure(op *cib.HistoryOp) bool {
+	if op.Status < 0 || op.Status == command.StatusCancelled {
 		return false
 	}
 	switch op.RC {
