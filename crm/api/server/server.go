@@ -637,6 +637,9 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 			err = st.Authorize(p, id, e) // secrets have rights of their own
 		}
 	}
+	if err == nil {
+		err = fitsUpgrade(st, e)
+	}
 	if err == nil && st.Feature >= command.Level2 {
 		err = s.keepsHolder(st, e)
 	}
