@@ -309,7 +309,7 @@ func TestExec_Limits(t *testing.T) {
 	}
 	l := launcher(t, "")
 	spec := Spec{Path: script(t, `ulimit -n`), Env: basic, Timeout: 10 * time.Second, Tail: 200}
-	spec.Confine(&agents.Profile{Limits: map[string]uint64{"nofile": 77}})
+	spec.Confine(&agents.Profile{Limits: map[string]uint64{"nofile": 77}}, true)
 	o, err := l.Exec(context.Background(), spec)
 	if err != nil || string(o.Stdout.Tail) != "77\n" {
 		t.Errorf("Exec() = %q, %v, want 77", o.Stdout.Tail, err)

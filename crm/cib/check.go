@@ -343,8 +343,8 @@ func (k *checker) nodes() {
 			if at := slices.IndexFunc(k.c.Cluster.Links, func(x LinkSettings) bool { return x.Name == l.Link }); at >= 0 {
 				link := k.c.Cluster.Links[at]
 				disabled = disabled && !link.Joins()
-				if !slices.Contains([]string{"", LinkCluster, LinkHeartbeat, LinkAPI}, link.Purpose) {
-					k.error(n.Pos, where, "use cluster, heartbeat or api", "link %s has the unknown purpose %q", l.Link, link.Purpose)
+				if !slices.Contains([]string{"", LinkCluster, LinkHeartbeat, LinkAPI, LinkFencing}, link.Purpose) {
+					k.error(n.Pos, where, "use cluster, heartbeat, api or fencing", "link %s has the unknown purpose %q", l.Link, link.Purpose)
 				}
 			} else {
 				disabled = false
@@ -360,7 +360,7 @@ func (k *checker) nodes() {
 			links[l.Link] = true
 		}
 		if disabled && slices.ContainsFunc(n.Links, func(l NodeLink) bool { return !k.c.Cluster.Link(l.Link).Disabled }) {
-			k.error(n.Pos, where, "give it one with the purpose cluster", "the node has links only for the API, so that no other can reach it")
+			k.error(n.Pos, where, "give it one with the purpose cluster", "the node has links only for the API or for fencing, so that no other can reach it")
 		} else if disabled {
 			k.error(n.Pos, where, "enable one of them", "all links of the node are disabled, so that no other can reach it")
 		}

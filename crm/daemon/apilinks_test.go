@@ -25,7 +25,8 @@ func TestLive_LinkPurposes(t *testing.T) {
 	for _, c := range []struct {
 		link             cib.LinkSettings
 		cluster, clients bool
-	}{{cib.LinkSettings{Purpose: cib.LinkAPI}, false, true}, {cib.LinkSettings{Purpose: cib.LinkHeartbeat}, true, false}, {cib.LinkSettings{Disabled: true}, false, false}} {
+	}{{cib.LinkSettings{Purpose: cib.LinkAPI}, false, true}, {cib.LinkSettings{Purpose: cib.LinkHeartbeat}, true, false},
+		{cib.LinkSettings{Purpose: cib.LinkFencing}, false, false}, {cib.LinkSettings{}, true, false}, {cib.LinkSettings{Disabled: true}, false, false}} {
 		c.link.Name = "office"
 		change := cib.Change{Kind: cib.KindCluster, Object: &cib.Object{Cluster: &cib.ClusterSettings{Links: []cib.LinkSettings{c.link}}}}
 		_, err := m.client().Propose(t.Context(), &command.Entry{Kind: command.KindConfig, Config: &command.Config{Changes: []cib.Change{change}, Force: true}})

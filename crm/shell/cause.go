@@ -31,6 +31,14 @@ func failf(code, format string, args ...any) error {
 	return &codedError{fmt.Errorf(format, args...), code}
 }
 
+// orCode gives a code to an error of another package, unless its type says more.
+func orCode(code string, err error) error {
+	if err == nil || causeOf(err) != "failed" {
+		return err
+	}
+	return &codedError{err, code}
+}
+
 // notFound says that something which was named is not there.
 func notFound(format string, args ...any) error {
 	return failf(api.CodeNotFound, format, args...)

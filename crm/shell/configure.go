@@ -521,7 +521,7 @@ func (s *Shell) cmdRename(c *call) error {
 		}
 		out, err := cib.Rename(w.doc, c.args[0], c.args[1])
 		if err != nil {
-			return err
+			return orCode("refused", err)
 		}
 		w.doc.Config = out.Config
 		w.restart()
@@ -553,7 +553,7 @@ func (s *Shell) cmdModgroup(c *call) error {
 	default:
 		return c.usage("%q is neither add nor remove", c.args[1])
 	}
-	return s.edit(c.ctx, func(w *workArea) error { return w.ed.ModifyGroup(m) })
+	return s.edit(c.ctx, func(w *workArea) error { return orCode("refused", w.ed.ModifyGroup(m)) })
 }
 
 func (s *Shell) cmdErase(c *call) error {
@@ -687,7 +687,7 @@ func (w *workArea) load(data []byte, asXML bool) error {
 	}
 	list, err := cibcrm.ParseXML(text)
 	if err != nil {
-		return err
+		return orCode("bad-text", err)
 	}
 	return w.applyAll(list)
 }

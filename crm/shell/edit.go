@@ -23,7 +23,7 @@ func (w *workArea) replaceItems(items []cibcrm.Item, text string) error {
 		if st.XML != "" {
 			inner, err := cibcrm.ParseXML(st.XML)
 			if err != nil {
-				return fmt.Errorf("line %d: %w", st.Line, err)
+				return fmt.Errorf("line %d: %w", st.Line, orCode("bad-text", err))
 			}
 			for _, x := range inner {
 				kept[x.ID] = true

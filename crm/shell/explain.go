@@ -105,7 +105,7 @@ func (s *Shell) cmdExplain(c *call) error {
 	original := in.Document
 	for _, change := range q.changes {
 		if in, err = reasons.WhatIf(in, change); err != nil {
-			return err
+			return orCode("bad-value", err)
 		}
 	}
 	d, err := policy.Decide(in)
@@ -124,7 +124,7 @@ func (s *Shell) cmdExplain(c *call) error {
 		if _, missing := mustFind(original, q.resource); missing != nil {
 			return missing
 		}
-		return err
+		return orCode("not-found", err)
 	}
 	if q.output == "json" {
 		return s.printJSON(answers)

@@ -290,7 +290,7 @@ func TestLive_Refused(t *testing.T) {
 		{"site ticket show tA", "is not known"},
 		{"site ticket delete tA", "is not known"},
 		{"ra list nix", `"nix" is none of ocf, stonith`},
-		{"ra test ocf:test:Dummy", `"ra test" looks in`},
+		{"ra test ocf:test:Dummy", `nor in agent-dirs of`},
 		{"configure show wbe", `object wbe does not exist; did you mean "web"?`},
 		{"configure set wbe.a 1", `did you mean "web"?`},
 		{"node show n9", "there are n1"},

@@ -69,7 +69,7 @@ func (s *Shell) cmdSecretSet(c *call) error {
 	set, err := editor.SealSecret(st, name, nodes, value)
 	clear(value)
 	if err != nil {
-		return err
+		return orCode("bad-value", err)
 	}
 	if _, err := cl.Propose(c.ctx, &command.Entry{Kind: command.KindSecretSet, SecretSet: set}); err != nil {
 		return explain(err)
@@ -239,7 +239,7 @@ func (s *Shell) stash(c *call, snap *editor.Snapshot, id, param string, value []
 	name := editor.SecretName(id, param)
 	set, err := editor.SealSecret(snap.State, name, nil, value)
 	if err != nil {
-		return err
+		return orCode("bad-value", err)
 	}
 	if _, err := cl.Propose(c.ctx, &command.Entry{Kind: command.KindSecretSet, SecretSet: set}); err != nil {
 		return explain(err)

@@ -52,7 +52,7 @@ func (s *Shell) shadowFile(name string) (file, origin string, err error) {
 		return "", "", hint(fmt.Errorf("%q is the configuration of the cluster, not a shadow", name), "\"cib use live\" goes back to it; name the shadow otherwise")
 	}
 	if file, origin, err = editor.ShadowFile(s.cfg.Getenv, name); err != nil {
-		return "", "", err
+		return "", "", orCode("bad-value", err)
 	}
 	// The first release had them elsewhere.
 	if dir, err := s.formerShadows(); err == nil {
@@ -77,7 +77,7 @@ func (s *Shell) formerShadows() (string, error) {
 func (s *Shell) shadows() ([]string, error) {
 	dir, err := editor.ShadowDir(s.cfg.Getenv)
 	if err != nil {
-		return nil, err
+		return nil, orCode("bad-file", err)
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "shadow.*"))
 	for i := range files {

@@ -58,7 +58,7 @@ func (s *Shell) cmdPredict(c *call) error {
 	}
 	for _, change := range changes {
 		if in, err = reasons.WhatIf(in, change); err != nil {
-			return err
+			return orCode("bad-value", err)
 		}
 	}
 	if len(graphs) > 0 {
