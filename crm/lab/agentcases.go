@@ -146,6 +146,7 @@ func flood(t *trial) error {
 	if err := t.sleep(time.Second); err != nil {
 		return err
 	}
+	t.clients.end() // their writes fill the log, by more the longer the gigabyte takes
 	before, err := memory()
 	if err != nil {
 		return err

@@ -523,6 +523,15 @@ func pause(t *trial) error {
 }
 
 func longPause(t *trial) error {
+	// One of two waits long for a silent leader until the device has shown how fast it is; administrators are told to try it once.
+	if len(t.nodes) == 2 {
+		if err := t.powerOff(false); err != nil {
+			return err
+		}
+		if _, err := t.rest(t.ctx, convergence); err != nil {
+			return err
+		}
+	}
 	return t.lose(true, t.recoveryLimit(), func(m *machine) error { return t.signal(m, syscall.SIGSTOP, false, "pause") }, nil)
 }
 

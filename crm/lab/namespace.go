@@ -53,7 +53,10 @@ func startHost(name string, index int, root string, argv []string, env []string,
 	return h, nil
 }
 
-// sharePriority gives the session of a machine the priority of the lab's, which a new session does not inherit ("The autogroup feature"
+// agentPriority is the line by which the script of an agent, which has a session of its own, takes the priority of its machine.
+const agentPriority = "{ read -r _ _ nice </proc/1/autogroup && echo $nice >/proc/self/autogroup; } 2>/dev/null\n"
+
+// sharePriority gives the session of a child the priority of this one, which a new session does not inherit ("The autogroup feature"
 // in sched(7)). A kernel without that feature has nothing to pass on.
 func sharePriority(pid int) {
 	own, _ := os.ReadFile("/proc/self/autogroup")

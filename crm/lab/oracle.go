@@ -201,6 +201,7 @@ func (o *oracle) start() (int, error) {
 	if err != nil {
 		return ocfGeneric, err
 	}
+	sharePriority(cmd.Process.Pid)
 	answer, err := io.ReadAll(io.LimitReader(said, 1024))
 	if err != nil {
 		return ocfGeneric, err

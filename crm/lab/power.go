@@ -229,7 +229,7 @@ func agentFiles(dir, self string) error {
 		if err := os.MkdirAll(file[:strings.LastIndexByte(file, '/')], 0o755); err != nil {
 			return err
 		}
-		text := fmt.Sprintf("#!/bin/sh\nexec '%s' %s \"$@\"\n", strings.ReplaceAll(self, "'", `'\''`), call)
+		text := fmt.Sprintf("#!/bin/sh\n"+agentPriority+"exec '%s' %s \"$@\"\n", strings.ReplaceAll(self, "'", `'\''`), call)
 		if err := os.WriteFile(file, []byte(text), 0o755); err != nil {
 			return err
 		}

@@ -81,6 +81,7 @@ type trial struct {
 	*cluster
 	ctx      context.Context
 	hold     time.Duration // how long a fault lasts that the cluster must ride out
+	clients  *clients
 	evidence Evidence
 	notes    []string
 	figures  []Figure
@@ -265,9 +266,9 @@ func (t *trial) run(cs labCase) error {
 		return err
 	}
 	watch := t.watch()
-	load := startClients(t.ctx, t.cluster)
+	t.clients = startClients(t.ctx, t.cluster)
 	caseErr := cs.run(t)
-	t.evidence.Ops = load.end()
+	t.evidence.Ops = t.clients.end()
 	if caseErr == nil {
 		t.evidence.Rest, caseErr = t.rest(t.ctx, convergence)
 	}
