@@ -237,3 +237,6 @@ func (r Result) Describe() string {
 	}
 	return text
 }
+
+// NeverStarted begins the reason of a failed stop of what was neither started nor seen active on the machine since its boot. Decisions go by it.
+const NeverStarted = "never started here: "

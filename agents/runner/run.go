@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -144,6 +145,8 @@ func (r *Runner) runAsked(ctx context.Context, req agents.Request, d *started) a
 		if err := r.cfg.MayStart(now.Agent, program); err != nil && req.Probe() {
 			return r.unable(req, nil, agents.Refused(req, agents.StatusNotInstalled, agents.RCNotInstalled, err.Error()))
 		}
+	case req.Operation == agents.OpStop && r.cfg.Started != nil && d == nil:
+		res.Reason = agents.CleanLine(agents.NeverStarted+cmp.Or(res.Reason, "the agent can neither tell whether it runs nor stop it"), agents.MaxReason)
 	}
 	return res
 }

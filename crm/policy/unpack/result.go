@@ -461,7 +461,11 @@ func (x *entries) hard(o *outcome) {
 // onFail returns the policy for the failure of an entry's operation.
 func (x *entries) onFail(e *cib.HistoryOp) values.Policy {
 	m := action.OpMeta(x.u.c, x.r, e.Operation, e.Interval)
-	return values.OnFail(x.u.c, x.r, e.Operation, e.Interval, m.Meta)
+	policy := values.OnFail(x.u.c, x.r, e.Operation, e.Interval, m.Meta)
+	if policy == values.PolicyFence && m.Meta["on-fail"] == "" && x.brokenEverywhere(e) {
+		return values.PolicyBlock
+	}
+	return policy
 }
 
 // failed handles an outcome that is none of the special ones (docs/policy/state.md 8.3 (e)).
