@@ -70,10 +70,14 @@ type Capabilities struct {
 	Unfences, OnTarget bool
 }
 
+// SbdAgent leaves messages on a shared disk. Its status reads the message back, and its "on" only clears it: a reboot made of off and
+// on would leave the machine without power.
+const SbdAgent = "fence_sbd"
+
 // CapabilitiesOf reads an agent's metadata. Agents of the field name the plug "plug"; "port" is its name of old.
 func CapabilitiesOf(m *agents.Metadata) Capabilities {
 	has := func(op Action) bool { _, ok := m.Action(agents.Operation(op)); return ok }
-	c := Capabilities{NoReboot: !has(Reboot), List: has(List), Status: has(Status)}
+	c := Capabilities{NoReboot: !has(Reboot), List: has(List), Status: has(Status) && m.Name != SbdAgent}
 	for _, name := range [...]string{"port", "plug"} {
 		if _, ok := m.Parameter(name); ok {
 			c.Argument = name

@@ -227,3 +227,13 @@ func TestCapabilitiesOf(t *testing.T) {
 		}
 	}
 }
+
+func TestCapabilitiesOf_Sbd(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{SbdAgent: false, "fence_x": true} {
+		m, err := agents.ParseMetadata([]byte(`<resource-agent name="` + name + `"><parameters/><actions><action name="status"/></actions></resource-agent>`))
+		if err != nil || CapabilitiesOf(m).Status != want {
+			t.Errorf("%s tells whether a machine is off: want %v (%v)", name, want, err)
+		}
+	}
+}

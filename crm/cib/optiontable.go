@@ -44,6 +44,8 @@ func propertyOptions() []Option {
 			Help: "How long a node may take from membership to taking part before it is fenced. 0: without limit."},
 		{Name: "node-start-delay", Type: TypeDuration, Default: "0", ReadBy: "policy/unpack store/command",
 			Help: "How long a node that has booted is in standby when it joins again, for what its services need and the cluster does not start. `crm node online` ends it. A daemon that is restarted without the machine goes on at once."},
+		{Name: "fencing-test-interval", Type: TypeDuration, Default: "0", ReadBy: "fencecheck",
+			Help: "How often the leader does what `crm fence test` does. A failure shows in `crm status` and calls the alert agents. Less than 10s counts as 10s; 0: never."},
 		{Name: "node-quarantine", Type: TypeDuration, Default: "10min", ReadBy: "store/command",
 			Help: "How long a node is kept in standby that comes back after it was lost five times within half an hour, and three times more than any other; `crm node online` takes it back before. Nodes that are stopped in order are not lost. 0: never."},
 		{Name: "fence-remote-without-quorum", Type: TypeBoolean, Default: "false", ReadBy: "policy/unpack",

@@ -120,6 +120,8 @@ func (c *WatchdogConfig) watcher(p Paths, keeper *watchdog.Keeper, launcher *sub
 		return nil, err
 	}
 	return &disk.Watcher{Path: c.Disk, Node: cmp.Or(c.Slot, host), Watchdog: c.time, Booted: string(last) != machineBoot(), Now: watchdog.Now, Allow: keeper.Allow,
+		Memo:   filepath.Join(p.runnerDir(), "disk-slot"),
+		Tested: func(from string) { log.Info("a test message has come by the shared disk", "from", from) },
 		End: func(m disk.Message, from string) {
 			log.Error("another node has left the message that this one has to end", "message", int(m), "from", from)
 			launcher.EndAll()

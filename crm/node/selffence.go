@@ -192,7 +192,7 @@ func (g *selfFence) awaits(name string, process uint64, boot string) bool {
 		return false // what was reported since the boot stays
 	}
 	_, relied := command.WatchdogTimeout(s.Document)
-	relied = relied || slices.ContainsFunc(n.fences.devices, func(d verify.FenceDevice) bool { return d.Agent.Type == command.DiskAgent })
+	relied = relied || slices.ContainsFunc(n.fences.devices, func(d verify.FenceDevice) bool { return command.NeedsGuard(s, d.Agent.Type) })
 	if !relied || command.GuardOf(s, name).Process == process {
 		return false
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/fencecheck"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -46,8 +47,8 @@ func TestCheckFencing(t *testing.T) {
 	t.Parallel()
 	st := fenced("-1", map[string]string{"gamma": "10000"},
 		fenceDevice("power", "pcmk_host_list", "alpha beta"), fenceDevice("own", "pcmk_host_list", "alpha", "ip", "10.0.0.1"), fenceDevice("dead", "pcmk_host_list", "gamma"))
-	check := checkFencing(st, nil, func(device, node string) fenceAnswer {
-		return fenceAnswer{Node: node, OK: device == "power" && node == "alpha" || device == "own", Error: "no route"}
+	check := fencecheck.Run(st, nil, func(device, node string) fencecheck.Answer {
+		return fencecheck.Answer{Node: node, OK: device == "power" && node == "alpha" || device == "own", Error: "no route"}
 	})
 	want := `Device power
   from alpha: answers after 0s
@@ -63,14 +64,14 @@ Node alpha can be fenced by own
 Node beta can be fenced by power
 Node gamma can be fenced by its own watchdog within 10s
 `
-	if got := check.text(); got != want {
-		t.Errorf("text() =\n%s\nwant\n%s", got, want)
+	if got := check.Text(); got != want {
+		t.Errorf("Text() =\n%s\nwant\n%s", got, want)
 	}
-	if err := check.err(); err == nil || err.Error() != "device power does not answer to all nodes; device dead does not answer to all nodes" {
-		t.Errorf("err() = %v", err)
+	if err := check.Err(); err == nil || err.Error() != "device power does not answer to all nodes; device dead does not answer to all nodes" {
+		t.Errorf("Err() = %v", err)
 	}
-	if err := (&fenceCheck{Nodes: []fenceCovered{{Node: "beta"}}}).err(); err == nil || !strings.Contains(err.Error(), "nothing can fence beta") {
-		t.Errorf("err() = %v", err)
+	if err := (&fencecheck.Result{Nodes: []fencecheck.Node{{Node: "beta"}}}).Err(); err == nil || !strings.Contains(err.Error(), "nothing can fence beta") {
+		t.Errorf("Err() = %v", err)
 	}
 }
 
@@ -79,19 +80,19 @@ func TestCheckFencing_Hangs(t *testing.T) {
 	t.Parallel()
 	st := fenced("", nil, fenceDevice("slow", "pcmk_host_list", "alpha"), fenceDevice("fine", "pcmk_host_list", "beta"))
 	others := make(chan struct{})
-	check := checkFencing(st, nil, func(device, node string) fenceAnswer {
+	check := fencecheck.Run(st, nil, func(device, node string) fencecheck.Answer {
 		if device == "slow" {
 			select {
 			case <-others:
 			case <-time.After(10 * time.Second):
-				return fenceAnswer{Node: node, Error: "alone"}
+				return fencecheck.Answer{Node: node, Error: "alone"}
 			}
 		} else if node == "beta" {
 			close(others)
 		}
-		return fenceAnswer{Node: node, OK: true}
+		return fencecheck.Answer{Node: node, OK: true}
 	})
-	if err := check.err(); err == nil || strings.Contains(err.Error(), "does not answer") || check.Devices[0].Device != "slow" {
+	if err := check.Err(); err == nil || strings.Contains(err.Error(), "does not answer") || check.Devices[0].Device != "slow" {
 		t.Errorf("%v, %+v", err, check.Devices)
 	}
 }
@@ -103,7 +104,7 @@ func TestCheckFencing_NotUsed(t *testing.T) {
 	off.Meta = []cib.AttributeSet{{Pairs: []cib.NVPair{{Name: "target-role", Value: "Stopped"}}}}
 	st := fenced("", nil, off, kept)
 	st.Document.Config.Constraints = []cib.Constraint{{Kind: cib.Location, ID: "l", Resource: "kept", Node: "alpha", Score: "-INFINITY"}}
-	check := checkFencing(st, nil, func(_, node string) fenceAnswer { return fenceAnswer{Node: node, OK: true} })
+	check := fencecheck.Run(st, nil, func(_, node string) fencecheck.Answer { return fencecheck.Answer{Node: node, OK: true} })
 	want := `Device off
   NOTICE: it is stopped (target-role), so the cluster does not use it
 Device kept
@@ -112,8 +113,8 @@ Node alpha can be fenced by NOBODY: what runs there would start nowhere else
 Node beta can be fenced by NOBODY: what runs there would start nowhere else
 Node gamma can be fenced by NOBODY: what runs there would start nowhere else
 `
-	if got := check.text(); got != want {
-		t.Errorf("text() =\n%s\nwant\n%s", got, want)
+	if got := check.Text(); got != want {
+		t.Errorf("Text() =\n%s\nwant\n%s", got, want)
 	}
 }
 
@@ -161,11 +162,11 @@ func TestCheckFencing_Relies(t *testing.T) {
 	pill.Type, board.Type = command.DiskAgent, "fence_ipmilan"
 	st := fenced("5s", map[string]string{"alpha": "10000 1 disk", "beta": "10000 2"}, pill, board)
 	st.Document.Config.FencingTopology = []cib.FencingLevel{{Target: "gamma", Index: "1", Devices: []string{"board", "gone"}}}
-	check := checkFencing(st, []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, func(_, node string) fenceAnswer { return fenceAnswer{Node: node, OK: true} })
+	check := fencecheck.Run(st, []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, func(_, node string) fencecheck.Answer { return fencecheck.Answer{Node: node, OK: true} })
 	for _, want := range []string{"alpha can be fenced by pill\n", "beta can be fenced by NOBODY", "gamma can be fenced by NOBODY", "beta has reported no armed watchdog",
 		"over the network of link lan", "shares the network of lan", "shares the power"} {
-		if !strings.Contains(check.text(), want) {
-			t.Errorf("text() lacks %q:\n%s", want, check.text())
+		if !strings.Contains(check.Text(), want) {
+			t.Errorf("Text() lacks %q:\n%s", want, check.Text())
 		}
 	}
 	st.Document.Config.Resources = []*cib.Resource{pill}

@@ -181,7 +181,7 @@ func fencingSpan(st *command.State, node string) span {
 		parts = append(parts, fmt.Sprintf("%s %v", strings.Join(level, "+"), took))
 		out.time += took
 	}
-	if wait := watchdogWait(st, node); wait > 0 {
+	if wait := command.WatchdogWait(st, node); wait > 0 {
 		out.time = max(out.time, wait)
 		parts = append(parts, fmt.Sprintf("its watchdog %v from the beginning", wait))
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/fencecheck"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
@@ -33,6 +34,9 @@ func fencingTroubles(s *command.State, c *model.Cluster) (lines []string) {
 	}
 	for _, p := range verify.FenceHosts(s.Document) {
 		lines = append(lines, fmt.Sprintf("%s: %s; %s", p.Where, p.Text, p.Hint))
+	}
+	if test := fencecheck.ScheduleOf(s.Document); test.Failure != "" {
+		lines = append(lines, fmt.Sprintf("The test of the fence devices has FAILED at %s: %s (crm fence test)", clock(test.Last.Local()), test.Failure))
 	}
 	if c.Options.FencingEnabled {
 		lines = append(lines, unguardedTroubles(s)...)

@@ -29,7 +29,7 @@ func (s *Shell) cmdWatchdog(c *call) error {
 		for i := range st.Members {
 			if m := &st.Members[i]; !m.Removed {
 				g := command.GuardOf(st, m.Name)
-				v.Nodes = append(v.Nodes, nodeWatchdog{Node: m.Name, Armed: g.Within > 0, Milliseconds: g.Within.Milliseconds(), Relied: watchdogWait(st, m.Name) > 0})
+				v.Nodes = append(v.Nodes, nodeWatchdog{Node: m.Name, Armed: g.Within > 0, Milliseconds: g.Within.Milliseconds(), Relied: command.WatchdogWait(st, m.Name) > 0})
 			}
 		}
 		return s.printJSON(v)
@@ -75,12 +75,12 @@ func watchdogText(st *command.State) string {
 		switch {
 		case command.GuardOf(st, m.Name).Disk:
 			without := "the disk and the cluster"
-			if fewMembers(st) {
+			if command.FewMembers(st) {
 				without = "the disk"
 			}
 			fmt.Fprintf(&b, "Node %s watches the shared disk: it would end at a message there, and reset itself on losing %s\n", m.Name, without)
 			continue
-		case ok && fewMembers(st):
+		case ok && command.FewMembers(st):
 			fmt.Fprintf(&b, "Node %s would reset itself within %v if it hung; with fewer than three nodes waiting proves nothing: that takes a witness, a shared disk or a fence device\n", m.Name, own)
 			continue
 		case !ok:
@@ -101,30 +101,16 @@ func watchdogText(st *command.State) string {
 	return b.String()
 }
 
-// fewMembers reports whether the loss of any member is that of the majority.
-func fewMembers(st *command.State) bool {
-	return len(slices.DeleteFunc(slices.Clone(st.Members), func(m command.Member) bool { return m.Removed })) <= 2
-}
-
-// watchdogWait is how long the others wait for the watchdog of a node; 0 = waiting proves nothing.
-func watchdogWait(st *command.State, node string) time.Duration {
-	limit, relied := command.WatchdogTimeout(st.Document)
-	if own, armed := command.Watchdog(st, node); relied && armed && (limit == 0 || own <= limit) && !fewMembers(st) {
-		return max(own, limit)
-	}
-	return 0
-}
-
 // unguardedTroubles are the lines of a summary about nodes whose fencing relies on a watchdog that they have not reported.
 func unguardedTroubles(st *command.State) (lines []string) {
 	devices := verify.UsableFenceDevices(st.Document, time.Now())
 	_, relied := command.WatchdogTimeout(st.Document)
-	if !relied && len(devices) == 0 || slices.ContainsFunc(devices, func(d verify.FenceDevice) bool { return d.Agent.Type != command.DiskAgent }) {
+	if !relied && len(devices) == 0 || slices.ContainsFunc(devices, func(d verify.FenceDevice) bool { return !command.NeedsGuard(st, d.Agent.Type) }) {
 		return nil
 	}
 	for i := range st.Members {
 		m := &st.Members[i]
-		if n := st.Document.Config.Node(m.Name); m.Online && n != nil && !n.Witness && watchdogWait(st, m.Name) == 0 && (len(devices) == 0 || !command.GuardOf(st, m.Name).Disk) {
+		if n := st.Document.Config.Node(m.Name); m.Online && n != nil && !n.Witness && command.WatchdogWait(st, m.Name) == 0 && (len(devices) == 0 || !command.GuardOf(st, m.Name).Disk) {
 			lines = append(lines, fmt.Sprintf("Node %s CANNOT be fenced: if it were lost, its services would start nowhere else (crm cluster watchdog test)", m.Name))
 		}
 	}

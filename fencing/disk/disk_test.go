@@ -167,3 +167,31 @@ func TestWatcher_SlotTakenTwice(t *testing.T) {
 		t.Errorf("slots of %q, %v", names[:2], err)
 	}
 }
+
+// A machine with a new name leaves no slot behind that nobody watches, and still gets what was left there.
+func TestWatcher_NewName(t *testing.T) {
+	t.Parallel()
+	path := device(t)
+	if err := Create(path, 5*time.Second); err != nil {
+		t.Fatal(err)
+	}
+	d, err := Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	once, cancel := context.WithCancel(t.Context())
+	cancel()
+	tested := ""
+	w := &Watcher{Path: path, Node: "alpha", Memo: path + ".slot", Now: func() time.Duration { return 0 }, Allow: func(time.Duration) {},
+		Tested: func(from string) { tested = from }, Say: func(err error) { t.Error(err) }}
+	w.Run(once)
+	if err := d.Leave(0, Test, "beta"); err != nil {
+		t.Fatal(err)
+	}
+	w.Node = "delta"
+	w.Run(once)
+	if names, err := d.Names(); err != nil || strings.Join(names, "") != "delta" || tested != "beta" {
+		t.Errorf("slots of %q, tested by %q, %v", strings.Join(names, ""), tested, err)
+	}
+}

@@ -5,7 +5,10 @@ import "strings"
 // AnomalyPrefix, and the name of a rule of crm/anomaly behind it, is the transient attribute by which a node tells that the rule has fired.
 const AnomalyPrefix = "anomaly-"
 
+// FenceTestAttribute is the transient attribute by which a leader tells what its last test of the fence devices has found wrong.
+const FenceTestAttribute = "fence-test-failed"
+
 // Alarm reports whether a transient attribute is one by which a node calls for an administrator, who removes it after looking.
 func Alarm(attribute string) bool {
-	return attribute == FilesAttribute || strings.HasPrefix(attribute, AnomalyPrefix)
+	return attribute == FilesAttribute || attribute == FenceTestAttribute || strings.HasPrefix(attribute, AnomalyPrefix)
 }

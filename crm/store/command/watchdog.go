@@ -2,11 +2,13 @@ package command
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/fencing"
 )
 
 // WatchdogAttribute is the transient attribute by which a node reports an armed watchdog, as Guard.String writes it. It holds for the
@@ -15,6 +17,15 @@ const WatchdogAttribute = "#watchdog"
 
 // DiskAgent is the fence agent that leaves a message on a shared disk, and then relies on the target's watchdog.
 const DiskAgent = "fence_disk"
+
+// ByDisk reports whether a type of agents fences by a message on a shared disk.
+func ByDisk(agent string) bool { return agent == DiskAgent || agent == fencing.SbdAgent }
+
+// NeedsGuard reports whether a type of agents relies on the watchdogs that nodes report. That of sbd does where Quorate watches the slots, which
+// any member shows; otherwise the daemon of sbd does, of which nothing is known.
+func NeedsGuard(s *State, agent string) bool {
+	return agent == DiskAgent || ByDisk(agent) && slices.ContainsFunc(s.Members, func(m Member) bool { return GuardOf(s, m.Name).Disk })
+}
 
 // Guard is what a node has reported of its watchdog; the zero value says that none is armed.
 type Guard struct {
@@ -82,7 +93,7 @@ func Watchdog(s *State, node string) (time.Duration, bool) {
 // Unguarded names the members that may run something and could outlive a fencing by that type of agent. A slot on the shared disk says nothing
 // about that: it stays when the node's watchdog is broken, or it does not look at the disk any more.
 func Unguarded(s *State, agent string) (names []string) {
-	if agent != DiskAgent {
+	if !NeedsGuard(s, agent) {
 		return nil
 	}
 	for i := range s.Members {
@@ -102,4 +113,18 @@ func WatchdogTimeout(doc *cib.Document) (time.Duration, bool) {
 	}
 	ms, err := cib.ParseInterval(text)
 	return time.Duration(ms) * time.Millisecond, err == nil && ms > 0
+}
+
+// FewMembers reports whether the loss of any member is that of the majority.
+func FewMembers(st *State) bool {
+	return len(slices.DeleteFunc(slices.Clone(st.Members), func(m Member) bool { return m.Removed })) <= 2
+}
+
+// WatchdogWait is how long the others wait for the watchdog of a node; 0 = waiting proves nothing.
+func WatchdogWait(st *State, node string) time.Duration {
+	limit, relied := WatchdogTimeout(st.Document)
+	if own, armed := Watchdog(st, node); relied && armed && (limit == 0 || own <= limit) && !FewMembers(st) {
+		return max(own, limit)
+	}
+	return 0
 }

@@ -1,9 +1,8 @@
-package shell
+package fencecheck
 
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -49,19 +48,8 @@ func needsOfTarget(d *fencing.Device, agent string, online []string) (notes []st
 	return notes
 }
 
-// localNetworks are those to which this machine is attached. The configuration has addresses, and no masks.
-func localNetworks() (list []netip.Prefix) {
-	addresses, _ := net.InterfaceAddrs() // without them nothing is said of networks
-	for _, a := range addresses {
-		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			list = append(list, p)
-		}
-	}
-	return list
-}
-
 // network finds the link of the cluster in whose network the device is, and notes when the nodes have no other.
-func (d *fenceTried) network(doc *cib.Document, params map[string]string, networks []netip.Prefix) {
+func (d *Device) network(doc *cib.Document, params map[string]string, networks []netip.Prefix) {
 	address, err := netip.ParseAddr(cmp.Or(params["ip"], params["ipaddr"]))
 	if err != nil {
 		return
