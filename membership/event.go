@@ -208,6 +208,8 @@ type NodeView struct {
 	Losses int
 	// Stream: a stream to it is open.
 	Stream bool
+	// Closed: its machine has closed the last stream, and nothing was heard since: the process has ended.
+	Closed bool
 	// HearsUs are the links on which it hears this node.
 	HearsUs LinkSet
 	// Links to it, ascending.

@@ -426,6 +426,7 @@ func (f *fencer) finished(r agents.Result) bool {
 			return true
 		}
 	}
+	f.n.votes.toldOff(&r)
 	// The runner keeps it, for this process or for one after it, until the order is settled.
 	if order := orderOf(r.ID); !slices.Contains(f.kept[order], r.ID) {
 		f.kept[order] = append(f.kept[order], r.ID)

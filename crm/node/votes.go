@@ -49,6 +49,9 @@ type order struct {
 	target  membership.RaftID
 	running membership.Incarnation // of the target, as heard last
 	at      membership.Instant     // when it is to begin
+	longer  time.Duration          // by which at is put off when it has come, unless the target is off
+	looks   []string               // runs that ask whether it is
+	holds   membership.Instant     // from when on the quorum timeout runs all the same; 0 = not before the fencing has failed
 	yields  bool                   // it waits for nothing but a head start that may outlast the quorum timeout
 	asked   *controller.Question   // what the policy says to it; nil = not asked yet
 	pending *command.Pending       // set once it has begun
@@ -282,7 +285,8 @@ func (v *votes) yields() bool { return v.taking || v.n.StorageSilent() >= slowSa
 // settles reports whether this node fences the other one of two, and that has not failed yet. Its services run on meanwhile: the other
 // one starts them only when it has fenced this node, and devices may take longer than quorum-timeout.
 func (v *votes) settles() bool {
-	return v.order != nil && (v.order.pending != nil || v.order.yields) && v.trouble == "" && v.wants(v.order.target)
+	return v.order != nil && (v.order.pending != nil || v.order.yields) && v.trouble == "" && v.wants(v.order.target) &&
+		(v.order.holds == 0 || v.n.now < v.order.holds)
 }
 
 // oneOfTwo reports whether a member is one of two voters.
@@ -312,6 +316,11 @@ func (v *votes) fence(id membership.RaftID) {
 		}
 	}
 	if v.order.asked != nil || n.now < v.order.at || !n.free() {
+		return
+	}
+	if o := v.order; o.longer > 0 {
+		n.note(Warn, "the other voter has a head start, unless it is off: its fence device is slow, or was never used", "peer", n.nameOf(id), "for", o.longer)
+		o.at, o.longer, o.looks = o.at.Add(o.longer), 0, n.fences.askOff(n.nameOf(id))
 		return
 	}
 	q, err := n.member.Fence(n.nameOf(id), n.wall)
@@ -356,8 +365,11 @@ func (v *votes) due(id membership.RaftID) *order {
 		return nil
 	}
 	if n.con.lastLeader != n.cfg.RaftID {
-		wait := n.fences.headStart()
-		o.at, o.yields = o.at.Add(wait), p.State == membership.Lost && wait > followerDelay
+		wait := n.fences.headStart(!p.Closed && p.Cause != membership.Stalled)
+		if wait == firstHeadStart {
+			o.holds = o.at.Add(max(0, firstHold-n.mem.quorum))
+		}
+		o.at, o.longer, o.yields = o.at.Add(followerDelay), wait-followerDelay, p.State == membership.Lost && wait > followerDelay
 	}
 	return o
 }

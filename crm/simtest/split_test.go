@@ -53,3 +53,29 @@ func TestTwoNodes_SlowRace(t *testing.T) {
 		fail(t, simulate(t, cfg), cfg)
 	}
 }
+
+// The same holds for the first fencing by a device that has always answered at once.
+func TestTwoNodes_FirstRace(t *testing.T) {
+	for seed := uint64(1); seed <= 4; seed++ {
+		cfg := Config{Seed: seed, Nodes: 2, kind: fenceStatus, watchdogs: seed == 2, script: func(w *world) {
+			w.power.slow = time.Duration(2+seed) * time.Second
+			leader, other := w.pair()
+			w.cutFor(30*time.Second, both(leader, other))
+			w.run(w.now + 29*time.Second)
+			w.want(len(w.power.log) == 1 && w.runsOn(leader), "%s does not run everything; fencings: %v", leader.name, w.power.log)
+		}}
+		fail(t, simulate(t, cfg), cfg)
+	}
+}
+
+// Nobody waits that long for a leader that is off.
+func TestTwoNodes_NoRaceWithTheDead(t *testing.T) {
+	cfg := Config{Seed: 1, Nodes: 2, kind: fenceStatus, script: func(w *world) {
+		leader, _ := w.pair()
+		w.dark(leader)
+		defer w.lit(leader)
+		w.run(w.now + 6*time.Second)
+		w.want(len(w.power.log) == 1, "fencings: %v", w.power.log)
+	}}
+	fail(t, simulate(t, cfg), cfg)
+}
