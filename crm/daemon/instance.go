@@ -121,6 +121,8 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 		}
 		return nil, errors.Join(p.wasRemoved(r), errDismissed)
 	}
+	own := p.newestName(d.name, state)
+	d.name = own.name
 	d.log = log.With("node", d.name)
 	incarnation, err := newIncarnation()
 	if err != nil {
@@ -137,6 +139,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	}
 	d.loop = newLoop(n, rlog, d.log, began)
 	d.loop.run, d.loop.incarnation, d.loop.name = client, incarnation, d.name
+	d.loop.renamed = func(s *command.State) error { return own.check(p, s, uint16(ident.NodeID)) }
 	d.events = newEvents(n.State())
 	d.loop.onStates = d.events.applied
 	d.decisions = openDecisions(p.decisionDir(), d.name, d.log)
@@ -240,6 +243,7 @@ func (d *instance) Run(ctx context.Context) error {
 	group.Go(func() { d.copies.Run(ctx) })
 	group.Go(func() { d.anomalies.Run(ctx) })
 	group.Go(func() { d.tellFiles(ctx) })
+	group.Go(func() { d.testFencing(ctx) })
 	group.Go(func() { d.ables.Run(ctx) })
 	group.Go(func() { d.watchSecrets(ctx) })
 	group.Go(func() { d.watchLoad(ctx) })

@@ -56,6 +56,9 @@ type runs interface {
 
 // loop owns a node.Node: it carries its inputs to it and its outputs to the world. It decides nothing.
 type loop struct {
+	// renamed returns an error when the node has another name in a state than this process.
+	renamed func(*command.State) error
+
 	n           *node.Node
 	log         *raftlog.Log
 	net         sender
@@ -325,6 +328,11 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		}
 		if out.StateChanged && l.removed() {
 			return errRemoved
+		}
+		if out.StateChanged && l.renamed != nil {
+			if err := l.renamed(l.n.State()); err != nil {
+				return err
+			}
 		}
 		for _, r := range out.ByHand {
 			l.byHand(r)

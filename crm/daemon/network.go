@@ -118,11 +118,12 @@ func newNetwork(d *instance, known layout) (*network, error) {
 			}
 			return id, err
 		},
-		CheckHello: n.checkHello,
-		Event:      n.event,
-		Bulk:       n.bulk,
-		Join:       joins{d},
-		Through:    n.cable.wire,
+		RenamesFrom: command.Level2,
+		CheckHello:  n.checkHello,
+		Event:       n.event,
+		Bulk:        n.bulk,
+		Join:        joins{d},
+		Through:     n.cable.wire,
 	})
 	if err != nil {
 		return nil, err
@@ -482,7 +483,7 @@ func refusal(e stream.Report) string {
 	}
 	if e.Node != 0 && closedByPeer(e.Err) {
 		// That is all that a machine says to an address that is not in its list of members.
-		return "it takes no connection from this node: it is of another cluster, or does not have this node and its address among its members"
+		return "it takes no connection from this node: it is of another cluster, or does not have this node and its address among its members; a node that was removed is told so while a join token is open"
 	}
 	return ""
 }
@@ -755,6 +756,10 @@ func (n *network) describe(out *api.Local) {
 		if r := n.refused[addr]; r.fresh() {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("no connection with %v: %s", addr, r.text))
 		}
+	}
+	if n.moved() && out.Waits != "" {
+		out.Waits = fmt.Sprintf("this machine has none of the addresses of %s, and members answer no other: give it one of them. "+
+			"If it was removed, it is told as soon as a join token is open (\"crm cluster token create\" on a member)", n.d.name)
 	}
 	if text := n.doubts(); text != "" {
 		if out.Waits != "" {

@@ -238,7 +238,7 @@ func (n *network) ask(ctx context.Context) {
 		var list []membership.NodeID
 		n.mu.Lock()
 		for _, m := range n.layout.members {
-			if !n.up[m.Node] && m.Node < n.d.id.ID && !n.gone[m.Node] {
+			if !n.up[m.Node] && (m.Node < n.d.id.ID || m.Node > n.d.id.ID && n.moved()) && !n.gone[m.Node] {
 				list = append(list, m.Node)
 			}
 		}
@@ -255,6 +255,9 @@ func (n *network) ask(ctx context.Context) {
 		group.Wait()
 	}
 }
+
+// moved reports whether none of the addresses of this node could be opened, so that it dials nobody. The caller holds mu.
+func (n *network) moved() bool { return n.failed && len(n.sockets) == 0 }
 
 // dismissed looks whether a member refuses this node since it was removed. One alone could lie; when more than half of the
 // others say so, the node ends with why; until then it does not go on without them.

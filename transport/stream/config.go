@@ -191,6 +191,9 @@ type Config struct {
 	Credentials func() Credentials
 	// Verify checks a peer's certificates (keyring.Trust.Verify with the present trust and time).
 	Verify func(chain [][]byte, role transport.Role) (transport.Identity, error)
+	// RenamesFrom is the feature level from which a peer may say another name than the list has: one of the two has yet to learn
+	// of the new one, and id and key say who it is. 0 = names never change.
+	RenamesFrom uint32
 	// CheckHello lets the owner refuse a peer for what its hello says; nil accepts all.
 	CheckHello func(Hello) error
 	// Event takes events.

@@ -177,8 +177,9 @@ func (e *Endpoint) Ask(ctx context.Context, node membership.NodeID) error {
 	}
 	e.mu.Unlock()
 	err := fmt.Errorf("%w: there is no link to node %d", ErrNotConnected, node)
+	moved := locals == [membership.MaxLinks]netip.Addr{} // the machine has none of its addresses: it asks from any
 	for i, local := range locals {
-		if !local.IsValid() || !spec.Addresses[i].IsValid() {
+		if !local.IsValid() && !moved || !spec.Addresses[i].IsValid() {
 			continue
 		}
 		var s *session

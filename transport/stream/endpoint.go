@@ -282,11 +282,18 @@ func (e *Endpoint) SetPeers(list []Peer) error {
 }
 
 // SetFormer replaces the list of those who were peers once. Who of them connects from where it was is told that it was removed (RefusedRemoved),
-// if Config.Verify still says who it is.
+// if Config.Verify still says who it is. From elsewhere it is told while joiners are answered: at other times no stranger gets a handshake.
 func (e *Endpoint) SetFormer(list []Peer) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.former = slices.Clone(list)
+}
+
+// hadPeers reports whether there are former peers. The caller does not hold mu.
+func (e *Endpoint) hadPeers() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.former) > 0
 }
 
 // wasPeer reports whether an identity is that of a former peer. The caller does not hold mu.

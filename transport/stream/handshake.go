@@ -129,7 +129,7 @@ func (e *Endpoint) checkHello(s *session, p Peer, link membership.LinkID) error 
 		return refuse(RefusedNode, "it is node %d, expected was node %d", h.Node, p.Node)
 	case s.id.Key != p.Key:
 		return refuse(RefusedNode, "its key is not the one that the member list has for node %d", h.Node)
-	case h.Name != p.Name:
+	case h.Name != p.Name && (e.cfg.RenamesFrom == 0 || h.Feature < e.cfg.RenamesFrom):
 		return refuse(RefusedNode, "it says that its name is %q, but node %d is %q", h.Name, h.Node, p.Name)
 	case h.Link != link:
 		return refuse(RefusedAddress, "it connected for link %d at the address of link %d", h.Link, link)
@@ -465,12 +465,17 @@ func (e *Endpoint) serverTLS(s *session, listed, joining bool) *tls.Config {
 			return nil, fmt.Errorf("client offers %d protocols, must offer exactly one", len(hello.SupportedProtos))
 		}
 		switch proto := hello.SupportedProtos[0]; {
-		case proto == transport.ALPNPeer && listed:
+		case proto == transport.ALPNPeer && (listed || joining && e.hadPeers()):
 			c := baseTLS(proto)
 			c.Certificates = []tls.Certificate{e.cfg.Credentials().Server}
 			c.ClientAuth = tls.RequireAnyClientCert
 			verify := e.verifyPeer(s, transport.RoleClient)
-			c.VerifyConnection = func(cs tls.ConnectionState) error { return verify(&cs) }
+			c.VerifyConnection = func(cs tls.ConnectionState) error {
+				if err := verify(&cs); err != nil || listed || e.wasPeer(s.id) {
+					return err
+				}
+				return fmt.Errorf("node %d comes from an address that is not listed", s.id.Node)
+			}
 			return c, nil
 		case proto == transport.ALPNJoin && joining:
 			c := baseTLS(proto)

@@ -93,13 +93,7 @@ func Join(ctx context.Context, cfg JoinConfig) ([]byte, error) {
 		return nil, errors.New("join: Addresses, VerifyServer and Request must be set")
 	}
 	if cfg.Dial == nil {
-		cfg.Dial = func(ctx context.Context, local netip.Addr, remote netip.AddrPort) (net.Conn, error) {
-			d := net.Dialer{Control: setOptions, KeepAliveConfig: keepAlive}
-			if local.IsValid() {
-				d.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(local, 0))
-			}
-			return d.DialContext(ctx, "tcp", remote.String())
-		}
+		cfg.Dial = dialTCP
 	}
 	var errs []error
 	for _, a := range cfg.Addresses {

@@ -45,9 +45,11 @@ func setOptions(_, _ string, raw syscall.RawConn) error {
 
 func dialTCP(ctx context.Context, local netip.Addr, remote netip.AddrPort) (net.Conn, error) {
 	d := net.Dialer{
-		LocalAddr:       net.TCPAddrFromAddrPort(netip.AddrPortFrom(local, 0)),
 		KeepAliveConfig: keepAlive,
 		Control:         setOptions,
+	}
+	if local.IsValid() {
+		d.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(local, 0))
 	}
 	return d.DialContext(ctx, "tcp", remote.String())
 }
