@@ -53,7 +53,7 @@ func in(path string, set ...string) bool {
 
 // pure packages decide: the same input gives the same output, so they have no way to the world.
 var pure = []string{"membership", "membership/", "crm/rule", "crm/rule/", "crm/cib", "crm/cib/", "crm/policy", "crm/policy/", "crm/transition", "crm/simulate", "crm/status",
-	"crm/verify", "crm/acl", "crm/store/command", "crm/store/replica", "crm/controller", "crm/attribute", "crm/alert", "crm/anomaly", "crm/node", "fencing", "agents", "agents/executor", "transport"}
+	"crm/verify", "crm/rename", "crm/acl", "crm/store/command", "crm/store/replica", "crm/controller", "crm/attribute", "crm/alert", "crm/anomaly", "crm/node", "fencing", "agents", "agents/executor", "transport"}
 
 // rules say what a package must not import itself, and why.
 var rules = []struct {

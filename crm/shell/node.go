@@ -37,6 +37,7 @@ func nodeLevel() *level {
 		{name: "status-attr", args: "NODE set NAME VALUE | show NAME | delete NAME", example: "crm node status-attr alpha delete pingd", help: "attributes that last until the node restarts", run: (*Shell).cmdStatusAttr, complete: completeNodes},
 		{name: "clearstate", args: "NODE", example: "crm node clearstate alpha", help: "vouch that a node is down, in place of fencing", run: (*Shell).cmdClearstate, complete: completeNodes},
 		{name: "fence", args: "NODE [--off|--reboot] [--nowait]", example: "crm node fence alpha --off", help: "have the cluster fence a node, and wait for it", run: (*Shell).cmdFence, complete: completeNodes},
+		{name: "rename", args: "NODE NAME", example: "crm node rename gamma delta", help: "give a stopped node another name, also in constraints, rules and fence devices", run: (*Shell).cmdNodeRename, complete: completeNodes},
 		{name: "delete", args: "NODE", example: "crm node delete gamma", help: "remove a node from the cluster for good", run: (*Shell).cmdNodeDelete, complete: completeNodes},
 		elsewhere("offline", "a node is emptied, or stopped", `"crm node standby NODE" moves its services away, "crm cluster stop NODE" ends its daemon, too`),
 		{name: "server", args: "[NODE ...]", example: "crm node server alpha", help: "print the names of nodes", run: (*Shell).cmdServer, complete: completeNodes},

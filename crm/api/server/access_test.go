@@ -254,6 +254,7 @@ func TestAccess_EachEntry(t *testing.T) {
 		command.KindAccessDrop:   {"security", command.Entry{AccessDrop: &command.AccessDrop{Of: "ann"}}},
 		command.KindConfirmDown:  {"fencer admin", command.Entry{ConfirmDown: &command.ConfirmDown{Node: "n1"}}},
 		command.KindTickets:      {"admin", command.Entry{Tickets: []cib.TicketState{{ID: "t"}}}},
+		command.KindMemberRename: {"admin", command.Entry{MemberRename: &command.MemberRename{Name: "n1", To: "n9"}}},
 		command.KindAdminEpoch:   {"admin", command.Entry{AdminEpoch: 1}},
 		command.KindFeature:      {"admin", command.Entry{Feature: 9}},
 		command.KindSecretSet:    {"admin", command.Entry{SecretSet: &command.Secret{Name: "s"}}},

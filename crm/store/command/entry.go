@@ -44,6 +44,7 @@ const (
 	KindKeyRotate    Kind = 50 // new keys and certificates are wanted
 	KindAuthority    Kind = 51 // the cluster has a new certificate authority
 	KindAdminEpoch   Kind = 70
+	KindMemberRename Kind = 80
 )
 
 // Entry is one log entry. Exactly the body of its kind is set.
@@ -85,6 +86,7 @@ type Entry struct {
 	KeyRotate    *KeyRotate        `cbor:"60,keyasint,omitempty" level:"2"`
 	Authority    *Authority        `cbor:"61,keyasint,omitempty" level:"2"`
 	AdminEpoch   int64             `cbor:"80,keyasint,omitempty" level:"2"`
+	MemberRename *MemberRename     `cbor:"90,keyasint,omitempty" level:"2"`
 }
 
 // Bootstrap makes the cluster: its identity, its CA and its first member.

@@ -218,6 +218,11 @@ var Kinds = []KindInfo{
 	{Kind: KindAdminEpoch, Level: Level2, Name: "admin-epoch", Verb: acl.ConfigWrite,
 		apply: func(n *State, e *Entry, _ *Outcome) error { return n.raiseAdminEpoch(e.AdminEpoch) },
 		audit: func(e *Entry, data map[string]any) { data["epoch"] = e.AdminEpoch }},
+	{Kind: KindMemberRename, Level: Level2, Name: "member-rename", Verb: acl.MemberRemove, Overtakes: true,
+		needs: func(*State, *Entry) []acl.Need { return []acl.Need{{Verb: acl.MemberRemove}, {Verb: acl.ConfigWrite}} },
+		body:  func(e *Entry) bool { return e.MemberRename != nil },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.memberRename(e.MemberRename, out) },
+		audit: func(e *Entry, data map[string]any) { data["name"], data["to"] = e.MemberRename.Name, e.MemberRename.To }},
 }
 
 var kindIndex = func() (index [256]uint8) {

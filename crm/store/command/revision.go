@@ -43,6 +43,8 @@ func (n *State) remember(before *cib.Document, e *Entry) error {
 		member(e.MemberAdd.Name, "node "+e.MemberAdd.Name+" joined")
 	case KindMemberRemove:
 		member(e.MemberRemove.Name, "node "+e.MemberRemove.Name+" was removed")
+	case KindMemberRename:
+		changes, rec.Message = cib.Diff(before, n.Document), "node "+e.MemberRename.Name+" was renamed to "+e.MemberRename.To
 	default:
 		return fmt.Errorf("internal error: entry of kind %d changes the configuration and is not recorded", e.Kind)
 	}

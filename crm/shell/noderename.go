@@ -1,0 +1,29 @@
+package shell
+
+import (
+	"github.com/quorate/quorate/crm/store/command"
+)
+
+func (s *Shell) cmdNodeRename(c *call) error {
+	if err := c.want(2, 2); err != nil {
+		return err
+	}
+	cl, err := s.live()
+	if err != nil {
+		return err
+	}
+	st, err := s.liveState(c.ctx)
+	if err != nil {
+		return err
+	}
+	node, err := findNode(st.Document, c.args[0])
+	if err != nil {
+		return err
+	}
+	r := &command.MemberRename{Name: node.Name, To: c.args[1], Force: s.opts.force}
+	if _, err := cl.Propose(c.ctx, &command.Entry{Kind: command.KindMemberRename, MemberRename: r}); err != nil {
+		return explain(err)
+	}
+	s.printf("%s is called %s now; \"crm diff %d\" shows what was rewritten.\nNext: \"crm cluster start\" there, then \"crm fence test\".\n", r.Name, r.To, st.Revision)
+	return nil
+}
