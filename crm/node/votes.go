@@ -365,7 +365,7 @@ func (v *votes) due(id membership.RaftID) *order {
 		return nil
 	}
 	if n.con.lastLeader != n.cfg.RaftID {
-		wait := n.fences.headStart(!p.Closed && p.Cause != membership.Stalled)
+		wait := n.fences.headStart(!p.Closed && p.Cause != membership.Stalled && v.trouble == "") // after a failure it has had its time
 		if wait == firstHeadStart {
 			o.holds = o.at.Add(max(0, firstHold-n.mem.quorum))
 		}
