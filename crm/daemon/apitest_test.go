@@ -67,7 +67,9 @@ func TestLive_Apitest(t *testing.T) {
 			must(t, err)
 			r, err := a.client().Resources(ctx)
 			must(t, err)
-			if m := s.Member("gamma"); m != nil && m.Online == online && len(s.Pending) == 0 && len(r) == 1 && len(r[0].Nodes) == 1 && (r[0].Nodes[0] == "gamma") == online {
+			now, err := a.client().State(ctx, true) // the resources may be of a later state, in which the start has only begun
+			must(t, err)
+			if m := s.Member("gamma"); now.Index == s.Index && m != nil && m.Online == online && len(s.Pending) == 0 && len(r) == 1 && len(r[0].Nodes) == 1 && (r[0].Nodes[0] == "gamma") == online {
 				return
 			}
 			after = s.Index

@@ -292,6 +292,13 @@ func TestSession_RotationLosesNothing(t *testing.T) {
 			}
 			pendingInstall[i] = nil
 		}
+		// Each has heard the other once. Who has not takes the newest keys at once, whether the other has them yet or not.
+		for i := range s {
+			p, err := s[i].Seal(nil, 0, nil, 0)
+			if _, r := open(s[1-i], p, 0, 0); err != nil || r != Accepted {
+				t.Fatal(err, r)
+			}
+		}
 		now := membership.Instant(0)
 		lastChain := now
 		var dead [2]membership.Instant // the direction is dead until then
