@@ -37,7 +37,9 @@ var parts = []part{
 	{"scale-1000", 0, scaleInterval, false, scale(1000, 3, nil)},
 	{"scale-2000", 0, scaleInterval, false, scale(2000, 6, loseThird)},
 	{"scale-5000", 0, scaleInterval, false, scale(5000, 15, oneMore)},
-	{"scale-live", 0, scaleInterval, false, liveCrowds},
+	{"scale-live", 0, scaleInterval, false, crowdSize{nodes: 60, resources: 60}.measure},
+	{"scale-memory", 0, scaleInterval, false, crowdSize{nodes: 12, resources: 5000}.measure},
+	{"live-probes", 0, scaleInterval, false, crowdSize{nodes: 60, resources: 60, probes: true}.measure},
 	{"scale-nodes", 0, scaleInterval, false, crowds},
 }
 
@@ -52,7 +54,9 @@ func Parts() []string {
 
 func choose(names []string) ([]part, error) {
 	if len(names) == 0 {
-		return slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return p.name == "soak" || strings.HasPrefix(p.name, "scale-") }), nil // these take long
+		return slices.DeleteFunc(slices.Clone(parts), func(p part) bool {
+			return p.name == "soak" || p.name == "live-probes" || strings.HasPrefix(p.name, "scale-")
+		}), nil // these take long
 	}
 	var out []part
 	for _, name := range names {

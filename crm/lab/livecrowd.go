@@ -14,8 +14,12 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 )
 
-// liveCrowdNodes is the size of the largest cluster that is measured as processes; it has as many resources.
-const liveCrowdNodes = 60
+// crowdSize is that of a cluster that is measured as processes.
+type crowdSize struct {
+	nodes, resources int
+	// probes has each resource looked for on each node. With many, that starves daemons which share one machine.
+	probes bool
+}
 
 // liveCrowd is a cluster of real daemons on the loopback of the lab's own network: the lab's switch cannot carry the heartbeats of so many.
 type liveCrowd struct {
@@ -23,18 +27,18 @@ type liveCrowd struct {
 	*bench  // its machines have names and clients, and no namespaces
 }
 
-// liveCrowds measures what nodes cost as processes, most of them without a vote.
-func liveCrowds(r *report, b *bench) {
+// measure says what nodes cost as processes, most of them without a vote.
+func (size crowdSize) measure(r *report, b *bench) {
 	ctx, cancel := context.WithCancel(b.ctx)
 	defer cancel()
 	dir := filepath.Join(b.dir, "crowd")
-	c := &liveCrowd{newDemo(DemoConfig{Bin: b.bin, Examples: dir}, dir), &bench{cluster: &cluster{dir: dir, bin: b.bin, profile: b.profile}, ctx: ctx, n: liveCrowdNodes}}
+	c := &liveCrowd{newDemo(DemoConfig{Bin: b.bin, Examples: dir}, dir), &bench{cluster: &cluster{dir: dir, bin: b.bin, profile: b.profile}, ctx: ctx, n: size.resources}}
 	defer func() {
 		for _, m := range c.nodes {
 			b.report(c.daemons.kill(m.name))
 		}
 	}()
-	if err := c.found(); err != nil {
+	if err := c.found(size); err != nil {
 		r.failed = append(r.failed, err)
 		fmt.Fprintf(r.cfg.Out, "failed: %v\n", err)
 		return
@@ -57,9 +61,14 @@ func liveCrowds(r *report, b *bench) {
 		return ours, err
 	}
 	time.Sleep(10 * time.Second) // until what follows from the starts has ended
+	memory := func(m *machine) (float64, error) { return footprint(c.daemons.processes(m.name)) }
+	if size.resources > size.nodes { // their monitors are no idling
+		take(fmt.Sprintf("memory of a member without a vote, %d resources", size.resources), "MB", 40, workers, memory)
+		return
+	}
 	take("idle voter", "% of a core", 5, voters, idle)
 	take("idle member without a vote", "% of a core", 0.5, workers, idle)
-	take("memory of its two processes", "MB", 40, workers, func(m *machine) (float64, error) { return footprint(c.daemons.processes(m.name)) })
+	take("memory of its two processes", "MB", 40, workers, memory)
 	take("fencings while all joined and idled", "", 0, voters[:1], func(m *machine) (float64, error) {
 		s, err := m.client.State(ctx, false)
 		if err != nil {
@@ -71,7 +80,7 @@ func liveCrowds(r *report, b *bench) {
 }
 
 // found makes the cluster, and waits until its resources are active. Fencing is on while the nodes join.
-func (c *liveCrowd) found() error {
+func (c *liveCrowd) found(size crowdSize) error {
 	agent := strings.ReplaceAll(stampAgent, "$HOSTNAME", "$OCF_RESKEY_CRM_meta_on_node") // all have one host name
 	if err := errors.Join(run("ip", "link", "set", "lo", "up"), agentFiles(filepath.Join(c.dir, "agents"), filepath.Join(c.bin, "quorate-lab")), stampFiles(c.dir, agent)); err != nil {
 		return err
@@ -83,14 +92,13 @@ func (c *liveCrowd) found() error {
 	nothing := func(string) error { return nil }
 	power := &PowerSwitch{Off: c.daemons.kill, On: nothing, Log: nothing, IsOn: func(node string) (bool, error) { return len(c.daemons.processes(node)) > 0, nil }}
 	go power.Serve(c.ctx, l)
-	for i := range liveCrowdNodes {
+	for i := range size.nodes {
 		if err := c.add(i); err != nil {
 			return err
 		}
 	}
 	file := filepath.Join(c.dir, "lab.toml")
-	// Without probes: those of all resources on all nodes, each saved by all, starve daemons that share one machine.
-	def := strings.NewReplacer("BASE", c.dir, "[cluster]\n", "[cluster]\nenable-startup-probes = false\n").Replace(stamped(len(c.nodes), c.n, c.profile.name, scaleInterval, false))
+	def := strings.NewReplacer("BASE", c.dir, "[cluster]\n", fmt.Sprintf("[cluster]\nenable-startup-probes = %v\n", size.probes)).Replace(stamped(len(c.nodes), c.n, c.profile.name, scaleInterval, false))
 	if err := os.WriteFile(file, []byte(def), 0o600); err != nil {
 		return err
 	}
