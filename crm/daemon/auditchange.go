@@ -26,10 +26,11 @@ const (
 
 // changeLog writes the audit records of what clients change: the intent before it takes effect, and then what came of it.
 type changeLog struct {
-	d       *instance
-	refused repeats
-	futile  lately[[sha256.Size]byte, struct{}] // requests that were refused: the same one again has no intent of its own
-	agents  lately[string, *agents.Metadata]
+	d        *instance
+	together convoy // changes of the configuration share the sync of their intents, and then the saves of the log
+	refused  repeats
+	futile   lately[[sha256.Size]byte, struct{}] // requests that were refused: the same one again has no intent of its own
+	agents   lately[string, *agents.Metadata]
 }
 
 // begin records that an entry is about to be proposed, and returns the function that records the outcome. A disk that is full or hangs
@@ -51,13 +52,16 @@ func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index
 		data["before"], data["after"] = beforeAndAfter(&s.Document.Config, e.Config.Changes, func(agent string) *agents.Metadata { return c.metadata(ctx, agent) })
 		cancel()
 	}
-	var key [sha256.Size]byte
+	answered := func() {}
+	if e.Config != nil {
+		answered = c.together.joinConfig()
+	}
+	var intent map[string]any
 	if weighty(e) {
-		key = sha256.Sum256(fmt.Append(nil, data))
-		if _, again := c.futile.get(key, time.Now()); !again {
+		if intent = maps.Clone(data); !c.wasFutile(intent) {
 			ctx, cancel := context.WithTimeout(ctx, 2*audit.Patience)
 			defer cancel()
-			if head, err := c.d.client.Audit(ctx, "change-intent", maps.Clone(data), true); err != nil {
+			if head, err := c.d.client.Audit(ctx, "change-intent", intent, true); err != nil {
 				c.d.log.Error("a change is made before its audit record is on the disk", "error", err)
 			} else {
 				data["intent"] = head.Seq
@@ -66,6 +70,7 @@ func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index
 		}
 	}
 	return func(index uint64, refusal, err error) {
+		answered()
 		data["index"] = index
 		switch {
 		case err != nil:
@@ -78,9 +83,22 @@ func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index
 			c.d.note("change", data)
 			return
 		}
-		c.futile.put(key, struct{}{}, time.Now(), repeatPause)
+		c.futile.put(intentKey(intent), struct{}{}, time.Now(), repeatPause)
 		c.refused.note("change", e.Actor, cmp.Or(err, refusal).Error(), data)
 	}
+}
+
+func intentKey(intent map[string]any) [sha256.Size]byte {
+	return sha256.Sum256(fmt.Append(nil, intent))
+}
+
+// wasFutile reports whether the same was refused lately.
+func (c *changeLog) wasFutile(intent map[string]any) bool {
+	if c.futile.empty(time.Now()) {
+		return false
+	}
+	_, again := c.futile.get(intentKey(intent), time.Now())
+	return again
 }
 
 // weighty reports whether an entry waits for the record of its intent. Programs send messages and set attributes hundreds of times a second.

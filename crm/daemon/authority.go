@@ -94,8 +94,9 @@ type authority struct {
 	id       keyring.Node
 	ca       *keyring.CA // nil = this node does not have the key
 	known    peers
-	has      map[membership.NodeID]bool // members that said that they have the key
-	next     int                        // whom to ask for certificates
+	has      map[membership.NodeID]bool      // members that said that they have the key
+	next     int                             // whom to ask for certificates
+	shown    map[membership.NodeID]time.Time // when a member was told this node's clock
 	offsets  map[membership.NodeID]time.Duration
 	alarmed  map[membership.NodeID]bool // clocks that were logged as far off
 	proposed time.Time                  // when this node told the cluster of a new CA
@@ -106,7 +107,7 @@ type authority struct {
 
 func newAuthority(id *keyring.Node, keys *keyring.Folder, log hclog.Logger) (*authority, error) {
 	a := &authority{self: id.ID, keys: keys, log: log, id: *id, has: map[membership.NodeID]bool{},
-		offsets: map[membership.NodeID]time.Duration{}, alarmed: map[membership.NodeID]bool{},
+		shown: map[membership.NodeID]time.Time{}, offsets: map[membership.NodeID]time.Duration{}, alarmed: map[membership.NodeID]bool{},
 		note: func(string, map[string]any) {}, show: func(*keyring.Node) {}, propose: func(*command.Authority) {}}
 	var err error
 	if a.ca, err = keys.LoadCA(); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -136,9 +137,24 @@ func (a *authority) round(now time.Time, p peers) {
 	a.replace(now, p)
 	a.spread(now, p)
 	a.renew(now, p)
+	a.showClock(now, p)
+}
+
+// showClock tells members what this node's clock shows: new ones at once, and others with the regular rounds. Each member that comes or goes
+// asks for a round on all nodes, and a notice from each to each would hold up the failover.
+func (a *authority) showClock(now time.Time, p peers) {
 	for _, id := range p.connected {
-		a.tell(id, &notice{Kind: noticeClock, Wall: now.UnixMilli()})
+		if now.Sub(a.shown[id]).Abs() >= roundTime/2 && a.send(id, &notice{Kind: noticeClock, Wall: now.UnixMilli()}) == nil {
+			a.shown[id] = now
+		}
 	}
+}
+
+// met says that a member has a new process, which knows nothing of this node's clock.
+func (a *authority) met(id membership.NodeID) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.shown, id)
 }
 
 // since returns now when something begins to be so, and the zero time while it is not.
@@ -405,4 +421,17 @@ func (a *authority) clocks() map[membership.NodeID]time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return maps.Clone(a.offsets)
+}
+
+// kindOf returns the kind of a notice of any type; 0 = it has none.
+func kindOf(payload []byte) noticeKind {
+	// As members write it: a small map that begins with the key 1 and a small number (RFC 8949, appendix B).
+	if len(payload) > 2 && payload[0] > 0xa0 && payload[0] < 0xb8 && payload[1] == 1 && payload[2] < 24 {
+		return noticeKind(payload[2])
+	}
+	var k struct {
+		Kind noticeKind `cbor:"1,keyasint"`
+	}
+	_ = cbor.Unmarshal(payload, &k)
+	return k.Kind
 }

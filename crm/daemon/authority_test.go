@@ -340,3 +340,19 @@ func TestAuthority_Clock(t *testing.T) {
 		t.Error("a clock that is an hour ahead raises no alarm")
 	}
 }
+
+func TestAuthority_ShowsClockSeldom(t *testing.T) {
+	sent, now := 0, time.Now()
+	a := &authority{shown: map[membership.NodeID]time.Time{}, send: func(membership.NodeID, *notice) error { sent++; return nil }}
+	round := func(what string, after time.Duration, want int) {
+		sent, now = 0, now.Add(after)
+		if a.showClock(now, peers{connected: []membership.NodeID{2, 3}}); sent != want {
+			t.Errorf("%s: %d notices, want %d", what, sent, want)
+		}
+	}
+	round("at first", 0, 2)
+	round("another member was lost", time.Second, 0)
+	a.met(3)
+	round("a new process", time.Second, 1)
+	round("the regular round", roundTime, 2)
+}

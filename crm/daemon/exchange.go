@@ -235,10 +235,7 @@ func (x *exchange) once(n *exchangeNotice, index uint64) exchangeNotice {
 
 // take takes a notice of another node; false = it is another kind of notice. It does not wait.
 func (x *exchange) take(from membership.NodeID, payload []byte) bool {
-	var kind struct {
-		Kind noticeKind `cbor:"1,keyasint"`
-	}
-	if cbor.Unmarshal(payload, &kind) != nil || kind.Kind != noticeMessage && kind.Kind != noticeTaken && kind.Kind != noticeClients {
+	if kind := kindOf(payload); kind != noticeMessage && kind != noticeTaken && kind != noticeClients {
 		return false
 	}
 	var n exchangeNotice

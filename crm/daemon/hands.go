@@ -85,14 +85,6 @@ type handNotice struct {
 	Confirm bool            `cbor:"8,keyasint,omitempty"`
 }
 
-// handMessage reports whether a client message between members is a handNotice.
-func handMessage(payload []byte) bool {
-	var k struct {
-		Kind noticeKind `cbor:"1,keyasint"`
-	}
-	return cbor.Unmarshal(payload, &k) == nil && (k.Kind == noticeRun || k.Kind == noticeRan)
-}
-
 func newHands(d *instance) *hands {
 	// Answers to questions of an earlier process must find none of this one.
 	return &hands{d: d, send: d.net.hand, spawn: d.net.group.Go, runs: map[string]chan agents.Result{}, asked: map[uint64]question{}, served: map[served]chan struct{}{}, number: uint64(d.loop.incarnation)}

@@ -267,7 +267,7 @@ func TestLive_HandsEdited(t *testing.T) {
 	c.refused(api.RunRequest{Resource: "managed", Operation: "start", Edited: managed}, "managed by the cluster")
 }
 
-func TestHandMessage(t *testing.T) {
+func TestKindOf(t *testing.T) {
 	t.Parallel()
 	encode := func(v any) []byte {
 		data, err := cbor.Marshal(v)
@@ -277,17 +277,18 @@ func TestHandMessage(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		data []byte
-		want bool
+		want noticeKind
 	}{
-		{"question", encode(handNotice{Kind: noticeRun}), true},
-		{"answer", encode(handNotice{Kind: noticeRan, Reply: &api.RunReply{}}), true},
-		{"clock", encode(notice{Kind: noticeClock}), false},
-		{"nothing", nil, false},
-		{"text", []byte("hello"), false},
-		{"other type", encode([]string{"run"}), false},
+		{"question", encode(handNotice{Kind: noticeRun}), noticeRun},
+		{"answer", encode(handNotice{Kind: noticeRan, Reply: &api.RunReply{}}), noticeRan},
+		{"clock", encode(notice{Kind: noticeClock}), noticeClock},
+		{"a large number", encode(notice{Kind: 99}), 99},
+		{"nothing", nil, 0},
+		{"text", []byte("hello"), 0},
+		{"other type", encode([]string{"run"}), 0},
 	} {
-		if got := handMessage(test.data); got != test.want {
-			t.Errorf("handMessage(%s) = %v, want %v", test.name, got, test.want)
+		if got := kindOf(test.data); got != test.want {
+			t.Errorf("kindOf(%s) = %v, want %v", test.name, got, test.want)
 		}
 	}
 }

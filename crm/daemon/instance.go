@@ -269,6 +269,10 @@ const epochTime = time.Hour
 func (d *instance) runRounds(ctx context.Context) {
 	round := time.NewTicker(roundTime)
 	defer round.Stop()
+	// All nodes do it at the full minute, so that their entries share the saves.
+	untilVouch := func() time.Duration { return time.Until(time.Now().Truncate(roundTime).Add(roundTime)) }
+	vouch := time.NewTimer(untilVouch())
+	defer vouch.Stop()
 	key := time.NewTimer(0)
 	defer key.Stop()
 	epoch := time.NewTicker(epochTime)
@@ -282,8 +286,10 @@ func (d *instance) runRounds(ctx context.Context) {
 		case <-round.C:
 			d.net.again()
 			d.round()
-			d.vouch(ctx)
 			d.publishKey(ctx)
+		case <-vouch.C:
+			d.vouch(ctx)
+			vouch.Reset(untilVouch())
 		case <-d.rounds:
 			d.round()
 		case <-key.C:
@@ -360,11 +366,18 @@ func (d *instance) vouch(ctx context.Context) {
 		d.log.Warn("head of the audit log", "error", err)
 		return
 	}
-	s, err := d.loop.State(ctx, true)
+	d.copies.wake()
+	// A question to the leader wakes every member. It is needless where the log was compared, and has not grown.
+	s, err := d.loop.State(ctx, false)
+	d.mu.Lock()
+	compared := d.auditSeen
+	d.mu.Unlock()
+	if err == nil && (!compared || head.Seq > s.AuditHeads[d.name].Seq) {
+		s, err = d.loop.State(ctx, true)
+	}
 	if err != nil {
 		return
 	}
-	d.copies.wake()
 	known := s.AuditHeads[d.name]
 	if !d.continued(ctx, known) || head.Seq <= known.Seq {
 		return

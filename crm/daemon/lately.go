@@ -10,8 +10,9 @@ const maxLately = 4096
 
 // lately remembers values for a while. The zero value is ready; it may be used by several goroutines.
 type lately[K comparable, V any] struct {
-	mu   sync.Mutex
-	seen map[K]expiring[V]
+	mu    sync.Mutex
+	seen  map[K]expiring[V]
+	until time.Time // when the last one is forgotten
 }
 
 type expiring[V any] struct {
@@ -39,5 +40,14 @@ func (l *lately[K, V]) put(key K, value V, now time.Time, lasts time.Duration) b
 		l.seen = map[K]expiring[V]{}
 	}
 	l.seen[key] = expiring[V]{value, now.Add(lasts)}
+	if now.Add(lasts).After(l.until) {
+		l.until = now.Add(lasts)
+	}
 	return true
+}
+
+func (l *lately[K, V]) empty(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return !now.Before(l.until)
 }

@@ -1,10 +1,12 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,8 +26,10 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/crm/store/replica"
+	"github.com/quorate/quorate/crm/timing"
 	"github.com/quorate/quorate/fencing/watchdog"
 	"github.com/quorate/quorate/membership"
+	"github.com/quorate/quorate/transport/datagram"
 )
 
 // Bounds of the loop.
@@ -71,8 +75,9 @@ type loop struct {
 	quit        chan struct{} // closed when the loop has ended
 	failed      chan error    // has room for the one error that ends the loop
 
-	feed       func(until time.Duration) // lets the watchdog be fed; 0 = disarms it
-	byHand     func(agents.Result)       // takes the result of an operation by hand; must not block
+	feed       func(until time.Duration)                               // lets the watchdog be fed; 0 = disarms it
+	byHand     func(agents.Result)                                     // takes the result of an operation by hand; must not block
+	admits     func(membership.NodeID, membership.LinkID, []byte) bool // whether a datagram that was held is a heartbeat for the node
 	onDecision func(controller.DecisionRecord)
 	onAlerts   func(*cib.Configuration, []alert.Event) // must not block
 	onStart    func(*agents.Request)
@@ -89,6 +94,10 @@ type loop struct {
 	quorate     bool        // what the node said last of a leader with quorum
 	quorumSince time.Time   // and since when it says so
 	hasQuorum   atomic.Bool // quorate, for others
+
+	bystanders bystanders
+	rest       rest
+	restedAt   uint64 // revision of the configuration that rest goes by
 
 	attributes convoy
 
@@ -145,6 +154,7 @@ func (l *loop) Run(ctx context.Context) error {
 	defer group.Wait()
 	defer cancel()
 
+	l.bystanders.send = l.sendRaft
 	procs := procs{busy: l.start}
 	timer, err := newAlarm()
 	if err != nil {
@@ -159,7 +169,11 @@ func (l *loop) Run(ctx context.Context) error {
 			return err
 		}
 		now := l.now()
-		if next := min(l.n.NextTick(), now.Add(time.Minute)); next != due {
+		tick := min(l.n.NextTick(), now.Add(time.Minute))
+		if l.bystanders.due != 0 {
+			tick = min(tick, l.bystanders.due)
+		}
+		if next := l.rest.sleep(now, tick, l.quorate); next != due {
 			due = next
 			if err := timer.Reset(next.Sub(now)); err != nil {
 				return err
@@ -171,6 +185,7 @@ func (l *loop) Run(ctx context.Context) error {
 		case err := <-l.failed:
 			return err
 		case f := <-l.in:
+			l.heldHeartbeats()
 			f()
 			inputs := 1
 			for range batch {
@@ -189,9 +204,56 @@ func (l *loop) Run(ctx context.Context) error {
 			}
 		case <-timer.C:
 			due = unset
-			l.n.Tick(l.now(), time.Now())
+			l.heldHeartbeats()
+			procs.took(0, time.Now())
+			if l.now() >= tick {
+				l.n.Tick(l.now(), time.Now())
+			}
 		}
 	}
+}
+
+// heartbeat gives one to the node.
+func (l *loop) heartbeat(at membership.Instant, wall time.Time, from membership.NodeID, link membership.LinkID, payload []byte) {
+	l.rest.hears(from, link, at)
+	if err := l.n.HeartbeatReceived(at, wall, from, link, payload); err != nil {
+		l.hc.Warn("heartbeat", "peer", int(from), "error", err)
+	}
+}
+
+// heldHeartbeats gives the node those that came while the loop rested.
+func (l *loop) heldHeartbeats() {
+	now, wall := l.now(), time.Now()
+	l.rest.wake(now, wall, func(d *datagram.Datagram, at membership.Instant) {
+		if l.admits(d.From, d.Link, d.Payload) {
+			l.heartbeat(at, wall.Add(at.Sub(now)), d.From, d.Link, bytes.Clone(d.Payload))
+		}
+	})
+}
+
+func (l *loop) sendRaft(m *raftpb.Message) {
+	if err := l.net.Raft(m); err != nil {
+		l.n.Unreachable(l.now(), membership.RaftID(m.GetTo()))
+	}
+}
+
+// atWork reports whether this node leads bystanders, and has a decision or a transition under way.
+func (l *loop) atWork() bool {
+	return len(l.bystanders.members) > 0 && l.n.Leader() != nil && !l.n.Leader().Idle()
+}
+
+// resize takes over members and timings for what spares a large cluster work.
+func (l *loop) resize() {
+	s, members := l.n.State(), l.n.Members()
+	l.restedAt = s.Revision
+	l.bystanders.configure(s, members.Learners)
+	var interval time.Duration // none where all vote
+	if len(members.Learners) > 0 && s.Document != nil {
+		if t, _, err := timing.Of(s.Document); err == nil {
+			interval = t.Interval
+		}
+	}
+	l.rest.configure(interval, !slices.Contains(members.Learners, l.n.Hello().ID), len(members.Voters), len(members.Voters)+len(members.Learners))
 }
 
 // saver writes what raft wants saved. It has a goroutine of its own, so that heartbeats go on during an fsync.
@@ -226,6 +288,7 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		l.quorate, l.quorumSince = q, time.Now().UTC()
 		l.hasQuorum.Store(q)
 	}
+	l.bystanders.work(l.now(), l.atWork())
 	for l.n.HasReady() {
 		out := l.n.Ready()
 		if errors.Is(out.Err, node.ErrStorageHangs) {
@@ -252,10 +315,11 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		for _, r := range out.Routes {
 			l.net.Route(r)
 		}
+		if l.bystanders.work(l.now(), l.atWork()); out.StateChanged && l.bystanders.busy {
+			l.bystanders.dispatched(l.now(), l.n.State().Pending)
+		}
 		for _, m := range out.Messages {
-			if err := l.net.Raft(m); err != nil {
-				l.n.Unreachable(l.now(), membership.RaftID(m.GetTo()))
-			}
+			l.bystanders.pass(l.now(), m)
 		}
 		for _, m := range out.Snapshots {
 			to := m.To
@@ -352,6 +416,9 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 				l.onDeferred(now[0], list)
 			}
 		}
+		if out.MembersChanged || l.n.State().Revision != l.restedAt {
+			l.resize()
+		}
 		if out.MembersChanged {
 			l.net.MembersChanged(l.n.State())
 		}
@@ -433,7 +500,7 @@ func (l *loop) Wait(ctx context.Context, after uint64) (*command.State, error) {
 // Propose has an entry applied on this node.
 func (l *loop) Propose(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
 	if e.Kind == command.KindAttributes {
-		defer l.attributes.join()()
+		defer l.attributes.joinAttribute()()
 	}
 	r, err := l.request(ctx, func() (replica.RequestID, error) { return l.n.Propose(l.now(), time.Now(), e) })
 	if err != nil {

@@ -93,6 +93,7 @@ func newNetwork(d *instance, known layout) (*network, error) {
 	if n.hub, err = datagram.NewHub(datagram.HubConfig{Local: d.id.ID, Now: d.loop.now, Receive: n.receive}); err != nil {
 		return nil, err
 	}
+	d.loop.rest.holder, d.loop.admits = n.hub, n.admits
 	n.stream, err = stream.New(stream.Config{
 		Cluster: d.id.Cluster, Node: d.id.ID,
 		Hello: func() stream.Hello {
@@ -370,6 +371,9 @@ func (n *network) event(e stream.Event) {
 		delete(n.gone, e.Node)
 		n.accepted(e.Node)
 		n.mu.Unlock()
+		if fresh {
+			d.authority.met(e.Node)
+		}
 		d.wakeRounds()
 		if err := n.hub.Install(e.Node, datagram.Chain{Secret: e.DatagramSecret, Seq: e.Hello.Seq, Fresh: fresh}); err != nil {
 			d.log.Warn("datagram keys", "peer", string(e.Hello.Name), "error", err)
@@ -389,6 +393,7 @@ func (n *network) event(e stream.Event) {
 				}
 			}
 			d.loop.n.Runs(e.Node, max(e.Hello.Feature, command.Level1))
+			d.loop.rest.stir(d.loop.now())
 			d.loop.n.StreamUp(d.loop.now(), e.Node, e.Link)
 		})
 	case stream.PeerDown:
@@ -412,12 +417,15 @@ func (n *network) event(e stream.Event) {
 	case stream.Message:
 		if e.Class == transport.ClassClient {
 			d.trace.came(e.Node, "notice", len(e.Payload), func() string { return describeNotice(e.Payload) })
-			switch {
-			case handMessage(e.Payload):
+			switch kindOf(e.Payload) {
+			case noticeRun, noticeRan:
 				d.hands.take(n.ctx, e.Node, e.Payload)
-			case d.deferred.take(e.Payload, time.Now()):
-			case d.exchange.take(e.Node, e.Payload):
-			case d.past.take(n.ctx, e.Node, e.Payload):
+			case noticeDeferred:
+				d.deferred.take(e.Payload, time.Now())
+			case noticeMessage, noticeTaken, noticeClients:
+				d.exchange.take(e.Node, e.Payload)
+			case noticePast:
+				d.past.take(n.ctx, e.Node, e.Payload)
 			default:
 				d.authority.take(e.Node, e.Payload, time.Now())
 			}
@@ -537,6 +545,7 @@ func (n *network) step(from membership.NodeID, m *raftpb.Message, state *command
 	}
 	n.d.loop.post(func() {
 		l := n.d.loop
+		l.bystanders.received(l.now(), m)
 		var err error
 		if state == nil {
 			err = l.n.Raft(l.now(), time.Now(), m)
@@ -555,22 +564,26 @@ func (n *network) raftOf(id membership.NodeID) membership.RaftID {
 	return n.raft[id]
 }
 
-// receive takes a heartbeat; payload is valid only during the call.
-func (n *network) receive(from membership.NodeID, link membership.LinkID, payload []byte) {
-	if n.cable.dead(link) || len(payload) == len(drillEnds) && bytes.Equal(payload, drillEnds) {
+// admits notes a datagram, and reports whether it is a heartbeat for the node.
+func (n *network) admits(from membership.NodeID, link membership.LinkID, payload []byte) bool {
+	if n.cable.dead(link) || bytes.Equal(payload, drillEnds) {
 		n.drilled(payload)
-		return
+		return false
 	}
 	n.d.timings.heard(from)
 	n.d.trace.came(from, "heartbeat", len(payload), func() string { return membership.Describe(payload) })
+	return true
+}
+
+// receive takes a heartbeat; payload is valid only during the call.
+func (n *network) receive(from membership.NodeID, link membership.LinkID, payload []byte) {
+	if !n.admits(from, link, payload) {
+		return
+	}
 	data := bytes.Clone(payload)
 	l := n.d.loop
 	select {
-	case l.in <- func() {
-		if err := l.n.HeartbeatReceived(l.now(), time.Now(), from, link, data); err != nil {
-			l.hc.Warn("heartbeat", "peer", int(from), "error", err)
-		}
-	}:
+	case l.in <- func() { l.heartbeat(l.now(), time.Now(), from, link, data) }:
 	default: // the loop is behind: a heartbeat more or less does not matter
 	}
 }

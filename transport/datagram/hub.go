@@ -47,6 +47,7 @@ type Hub struct {
 	peers map[membership.NodeID]*peerState
 
 	sockets [membership.MaxLinks]atomic.Pointer[Socket]
+	held    *held // belongs to the caller of Collect
 }
 
 // routes is what the receiving goroutines look up. It is never changed, only replaced.
@@ -206,15 +207,9 @@ func (h *Hub) Send(node membership.NodeID, link membership.LinkID, payload []byt
 
 // receive handles a packet from an address on a link. It overwrites the packet.
 func (h *Hub) receive(link membership.LinkID, from netip.AddrPort, packet []byte) Reason {
-	p := h.routes.Load().from[route{link, from}]
-	if p == nil {
-		return DropSource
-	}
-	p.mu.Lock()
-	payload, r := p.session.Open(packet, link, h.cfg.Now())
-	p.mu.Unlock()
+	node, payload, r := h.open(link, from, packet)
 	if r == Accepted {
-		h.cfg.Receive(p.node, link, payload)
+		h.cfg.Receive(node, link, payload)
 	}
 	return r
 }
@@ -236,4 +231,16 @@ func (h *Hub) LinkCounters(link membership.LinkID) Counters {
 		return s.Counters()
 	}
 	return Counters{}
+}
+
+// open says whose a packet is, and what is in it.
+func (h *Hub) open(link membership.LinkID, from netip.AddrPort, packet []byte) (membership.NodeID, []byte, Reason) {
+	p := h.routes.Load().from[route{link, from}]
+	if p == nil {
+		return 0, nil, DropSource
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	payload, r := p.session.Open(packet, link, h.cfg.Now())
+	return p.node, payload, r
 }

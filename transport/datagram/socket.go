@@ -91,6 +91,7 @@ type Socket struct {
 	file  *os.File // the socket
 	raw   syscall.RawConn
 	ready *os.File // the epoll instance
+	held  bool     // belongs to the caller of Hold
 
 	closed   atomic.Bool
 	counters [numReasons]atomic.Uint64

@@ -16,6 +16,9 @@ import (
 	"github.com/quorate/quorate/transport"
 )
 
+// readAhead is the buffer of a session's reader. It is small, since TLS keeps the rest of a record, and a node has a session with each member.
+const readAhead = 1 << 10
+
 // session is a connection whose sides have said hello.
 type session struct {
 	raw     net.Conn

@@ -202,7 +202,7 @@ func (e *Endpoint) greet(ctx context.Context, s *session, p Peer, link membershi
 	if err := s.raw.SetDeadline(deadline); err != nil {
 		return err
 	}
-	s.r = bufio.NewReaderSize(s.tls, maxFrame)
+	s.r = bufio.NewReaderSize(s.tls, readAhead)
 	h, err := e.hello(purpose, link, s.seq)
 	if err != nil {
 		return err
@@ -350,7 +350,7 @@ func (e *Endpoint) receive(ctx context.Context, l *listener, raw net.Conn, sourc
 		return
 	}
 	s.tls = tls.Server(raw, e.serverTLS(s, listed, joining))
-	s.r = bufio.NewReaderSize(s.tls, maxFrame)
+	s.r = bufio.NewReaderSize(s.tls, readAhead)
 	if err := s.tls.HandshakeContext(hctx); err != nil {
 		e.report(Report{Link: l.link, Remote: source, Err: err})
 		return

@@ -302,6 +302,9 @@ func (s *State) CheckLevel(e *Entry) error {
 	if k := kindOf(e.Kind); k != nil && k.Level > s.Feature {
 		return &LevelError{What: "an entry of kind " + k.Name, Needs: k.Level, Level: s.Feature}
 	}
+	if s.Feature >= FeatureLevel {
+		return nil // no field is newer, and to list them is a tenth of what a command of the shell costs
+	}
 	if field, level := entryFields().newest(e); level > s.Feature {
 		return &LevelError{What: field, Needs: level, Level: s.Feature}
 	}
