@@ -188,7 +188,9 @@ func (c *checker) promise(p *process, m *raftpb.Message) {
 		if m.GetReject() {
 			return
 		}
-		if last, _ := p.m.disk.Image().Last(); last < m.GetIndex() {
+		// A leader of a later term may have replaced the entry while the save was under way: then this is a late message like any other.
+		term, _, _ := p.m.disk.Image().Hard()
+		if last, _ := p.m.disk.Image().Last(); last < m.GetIndex() && term <= m.GetTerm() {
 			c.w.violate("I15", "%s confirms entry %d, but its disk ends at %d", p.m.name, m.GetIndex(), last)
 		}
 	}

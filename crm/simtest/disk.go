@@ -114,11 +114,13 @@ func (w *world) oldDisks() {
 	w.regain("the disks were restored")
 }
 
-// sameLogs reports whether all disks hold the same log.
+// sameLogs reports whether all disks hold the same log, and know the same term.
 func (w *world) sameLogs() bool {
-	var first uint64
+	var first [3]uint64
 	for i, m := range w.machines {
-		last, _ := m.disk.Image().Last()
+		var last [3]uint64
+		last[0], last[1] = m.disk.Image().Last()
+		last[2], _, _ = m.disk.Image().Hard()
 		if i == 0 {
 			first = last
 		}

@@ -83,6 +83,7 @@ type process struct {
 	wakes   int           // ticks at one instant
 	wakeAt  time.Duration
 	saving  bool
+	hung    bool // the save under way has met a disk that hangs
 	waiting map[replica.RequestID]request
 
 	index  uint64 // of the state seen last
@@ -415,9 +416,12 @@ func (p *process) streamUp(peer *machine, l membership.LinkID, hello func() repl
 // output carries out one output of the node.
 func (p *process) output(out node.Output) {
 	w, m := p.m.w, p.m
-	if errors.Is(out.Err, node.ErrStorageHangs) && m.hangs {
+	if errors.Is(out.Err, node.ErrStorageHangs) && p.hung {
 		w.tell("%s: %v", m.name, out.Err)
 		m.kill(true) // the next process hangs, too, when it opens the log
+		if !m.hangs {
+			m.restart(500 * time.Millisecond)
+		}
 		return
 	}
 	if out.Err != nil {
@@ -541,7 +545,7 @@ func (p *process) save(s replica.Save) {
 		if p.dead {
 			return
 		}
-		if p.m.hangs {
+		if p.hung = p.m.hangs; p.hung {
 			w.after(100*time.Millisecond, end)
 			return
 		}

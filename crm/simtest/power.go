@@ -243,6 +243,6 @@ const settledAfter = 10 * time.Second
 func (w *world) helped(m *machine) bool {
 	return slices.ContainsFunc(w.machines, func(o *machine) bool {
 		return o != m && !o.witness && o.proc != nil && w.now >= max(o.proc.began, o.proc.pausedUntil)+settledAfter &&
-			w.net.together(m, o)
+			w.net.together(m, o) && !m.givenUp(o.name)
 	})
 }
