@@ -24,6 +24,7 @@ type NodeView struct {
 	Name        string
 	Reachable   bool   // heard, on any link, by a process that is not leaving
 	Lost        bool   // called dead; not merely never seen
+	Cut         bool   // lives, and cannot work with this node
 	Left        bool   // said goodbye in order
 	Leaving     bool   // asked to stop
 	Incarnation uint64 // of the process heard; 0 = unknown

@@ -19,7 +19,7 @@ const lossDelay = 100 * time.Millisecond
 // unheard finds such resources, by their family; nil = there are none.
 func (l *Leader) unheard() (families map[string][]hearsay) {
 	for _, v := range l.view {
-		if v.Reachable || v.ComesBy == 0 || v.Incarnation != 0 && v.ComesBy <= l.now {
+		if v.Reachable || !v.Cut && (v.ComesBy == 0 || v.Incarnation != 0 && v.ComesBy <= l.now) {
 			continue
 		}
 		m, st := l.state.Member(v.Name), l.state.Document.Status.Node(v.Name)

@@ -405,7 +405,7 @@ func (m *members) look() []controller.NodeView {
 		}
 		out = append(out, controller.NodeView{ComesBy: comesBy, Name: m.names[p.Node], Reachable: here(p.State) && !lost && m.n.votes.knows(raft) && !m.part.fresh[raft], Lost: lost,
 			Left: p.State == membership.Left, Leaving: p.Leaving, Incarnation: uint64(p.Incarnation), Boot: p.Boot,
-			Feature: m.levels[p.Node]})
+			Cut: p.State == membership.Cut, Feature: m.levels[p.Node]})
 	}
 	for i := range out {
 		v := &out[i]

@@ -57,3 +57,19 @@ func TestBlackout_DatabaseBootsLast(t *testing.T) {
 		w.operator.ban("site", "", false)
 	})
 }
+
+// TestBlackout_DatabaseIsHalfBack: nor does it start when that machine is heard and cannot join.
+func TestBlackout_DatabaseIsHalfBack(t *testing.T) {
+	scriptedOf(t, 3, func(w *world) {
+		m := w.machineByName(w.ledger.holders("db3")[0])
+		w.operator.ban("site", m.name, true)
+		w.finish()
+		w.blackout()
+		for _, k := range w.allPaths() {
+			if k.to == m.id {
+				w.net.path(k.from, k.to, k.link).mute++
+			}
+		}
+		w.run(w.now + 30*time.Second)
+	})
+}
