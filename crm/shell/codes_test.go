@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -29,6 +30,7 @@ func TestErrorCodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		checkErrors(t, set, f)
 		ast.Inspect(f, func(n ast.Node) bool {
 			c, ok := n.(*ast.CallExpr)
 			if !ok {
@@ -122,4 +124,32 @@ func TestErrorCodes(t *testing.T) {
 	}
 	o.refusedOffline("(crm help no-command)", "frobnicate")
 	o.refusedOffline("(crm help no-command)", "node", "set", "a", "b", "c")
+}
+
+// checkErrors refuses an error that is made without a code, and a code that nothing explains. An error that wraps another has that one's code.
+func checkErrors(t *testing.T, set *token.FileSet, f *ast.File) {
+	ast.Inspect(f, func(n ast.Node) bool {
+		if made, ok := n.(*ast.CompositeLit); ok && made.Type != nil && types.ExprString(made.Type) == "codedError" {
+			return false
+		}
+		c, ok := n.(*ast.CallExpr)
+		if !ok || len(c.Args) == 0 {
+			return true
+		}
+		first, literal := c.Args[0].(*ast.BasicLit)
+		switch types.ExprString(c.Fun) {
+		case "coded", "failf":
+			if literal && findCode(strings.Trim(first.Value, `"`)) == nil {
+				t.Errorf("%v: codes.go has no row %s", set.Position(c.Pos()), first.Value)
+			}
+			return false
+		case "hint":
+			return false
+		case "errors.New", "fmt.Errorf":
+			if literal && !strings.Contains(first.Value, "%w") {
+				t.Errorf("%v: this error has no code: make it with failf and a code of codes.go", set.Position(c.Pos()))
+			}
+		}
+		return true
+	})
 }

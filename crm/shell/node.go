@@ -221,7 +221,7 @@ func (s *Shell) cmdStatusAttr(c *call) error {
 				return nil
 			}
 		}
-		return fmt.Errorf("node %s has no transient attribute %s", n.Name, c.args[2])
+		return notFound("node %s has no transient attribute %s", n.Name, c.args[2])
 	}
 	return c.usage("set needs a name and a value, show and delete a name")
 }
@@ -302,7 +302,7 @@ func fenceable(st *command.State, name string) error {
 		return hint(fmt.Errorf("%s cannot be fenced: no fence device is configured", name), "crm configure primitive NAME stonith:AGENT ...")
 	}
 	if x := st.Document.Status.Node(name); x != nil && x.Join == "down" && (st.Member(name) == nil || !st.Member(name).Online) {
-		return fmt.Errorf("%s is off already, as the cluster knows it", name)
+		return failf("wrong-state", "%s is off already, as the cluster knows it", name)
 	}
 	return nil
 }

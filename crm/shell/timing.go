@@ -3,7 +3,6 @@ package shell
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -58,7 +57,7 @@ func (s *Shell) cmdTiming(c *call) error {
 		v.print(s.out)
 	}
 	if err == nil && len(v.Contradictions) > 0 {
-		err = errors.New("the timings contradict each other")
+		err = failf("invalid", "the timings contradict each other")
 	}
 	return err
 }
