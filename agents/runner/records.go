@@ -2,10 +2,14 @@ package runner
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/audit"
@@ -63,4 +67,32 @@ func withDecision(data map[string]any, run string) map[string]any {
 		data["decision"] = m[1]
 	}
 	return data
+}
+
+const (
+	// maxTail is how many bytes of its output the record of a failed run has.
+	maxTail = 400
+	// minValue is the length from which the value of a parameter is looked for in them.
+	minValue = 4
+)
+
+// withOutput adds to the record of a run the version that metadata states, or the end of what an agent wrote that failed. Secrets are masked in that
+// already. Other values are here: a password from before they were sealed looks like any of them, and records leave the machine.
+func withOutput(data map[string]any, req *agents.Request, res *agents.Result) {
+	well := res.Status == agents.StatusDone && slices.Contains([]agents.ExitCode{agents.RCOK, agents.RCNotRunning, agents.RCRunningPromoted}, res.RC)
+	switch text := strings.TrimSpace(res.Output); {
+	case well && req.Operation == agents.OpMetadata:
+		if m, err := agents.ParseMetadata([]byte(text)); err == nil && m.Version != "" {
+			data["version"] = agents.CleanLine(m.Version, agents.MaxReason)
+		}
+	case !well && text != "":
+		var pairs []string // the longest first, since one may begin with another
+		for _, value := range slices.SortedFunc(maps.Values(req.Params), func(a, b string) int { return cmp.Compare(len(b), len(a)) }) {
+			if len(value) >= minValue {
+				pairs = append(pairs, value, "(value)")
+			}
+		}
+		text = strings.NewReplacer(pairs...).Replace(text)
+		data["output_tail"] = agents.CleanLine(strings.ToValidUTF8(text[max(0, len(text)-maxTail):], ""), maxTail)
+	}
 }

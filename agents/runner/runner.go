@@ -487,6 +487,7 @@ func (r *Runner) record(req agents.Request, res agents.Result, exe agents.Execut
 		"file": exe.File, "sha256": exe.SHA256, "args": exe.Args, "env": exe.EnvNames, "uid": exe.UID, "pid": exe.PID, "cgroup": exe.Cgroup,
 		"output_sha256": exe.OutputSHA256, "output_bytes": exe.OutputBytes, "killed": exe.Killed, "leftover": exe.Leftover,
 	}
+	withOutput(data, &req, &res)
 	if req.Profile != nil {
 		data["profile"] = req.Profile.Name
 	}
