@@ -88,3 +88,18 @@ func TestMember_ResultsOnTheirWay(t *testing.T) {
 		t.Errorf("sent again: %v, want both", all)
 	}
 }
+
+// The start of a service that is down must not wait until a returning node was asked for all that are well.
+func TestLeader_AwaitedProbesFirst(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "n1", "n2")
+	const well = 3 * maxHanded
+	var list []transition.Synapse
+	for i := range well {
+		list = append(list, op(i+1, fmt.Sprintf("r%d_monitor_0 n2", i)))
+	}
+	b.graph = graph(append(list, op(well+1, "down_monitor_0 n2"), op(well+2, "down_start_0 n1", well))...)
+	if first := b.settle(); len(first) != maxHanded || b.s.Pending[0].Resource != "down" {
+		t.Errorf("the first lot has %d operations and begins with %s, want %d and down", len(first), b.s.Pending[0].Key, maxHanded)
+	}
+}

@@ -85,7 +85,13 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 	search := search{l: l, p: p}
 	present := number == l.transition
 	l.handed.release(p)
-	fire := func(a *transition.Action, _ int) transition.Outcome {
+	// Where a transition takes several lots, probes and monitors that nothing waits for get the room that is left. A node that joins during a
+	// recovery is asked for every resource, and the services that are down must not wait for that.
+	urgent := present && len(l.graph.Synapses) > maxHanded
+	fire := func(a *transition.Action, synapse int) transition.Outcome {
+		if urgent && a.Task == "monitor" && !p.Awaited(synapse) {
+			return transition.Deferred
+		}
 		if a.Kind == transition.PseudoEvent {
 			return transition.Done
 		}
@@ -205,6 +211,11 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		return p.Pass(fire) > 0
 	}
 	for walk() {
+	}
+	if urgent {
+		urgent = false
+		for walk() {
+		}
 	}
 	last = true
 	for walk() {

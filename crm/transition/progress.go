@@ -122,6 +122,9 @@ func (p *Progress) Pass(fire func(a *Action, synapse int) Outcome) int {
 	return fired
 }
 
+// Awaited reports whether the synapse is an input of another one.
+func (p *Progress) Awaited(synapse int) bool { return p.from[synapse] < p.from[synapse+1] }
+
 // Release offers held actions again, those that match; nil = all.
 func (p *Progress) Release(match func(a *Action) bool) {
 	for i := next(p.held, 0); i >= 0; i = next(p.held, i+1) {
