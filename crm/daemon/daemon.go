@@ -29,9 +29,7 @@ import (
 	"github.com/quorate/quorate/crm/anomaly"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
-	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/node"
-	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/version"
 )
 
@@ -339,35 +337,7 @@ func (p *process) backend() server.Backend {
 		}
 		return &inst.answers, nil
 	}
-	return server.Backend{
-		State: func(ctx context.Context, linear bool) (*command.State, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.State(ctx, linear)
-		},
-		Wait: func(ctx context.Context, after uint64) (*command.State, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.Wait(ctx, after)
-		},
-		Propose: func(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
-			b, err := with()
-			if err != nil {
-				return 0, command.Outcome{}, err
-			}
-			return b.Propose(ctx, e)
-		},
-		CIB: func(ctx context.Context, linear bool) ([]byte, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.CIB(ctx, linear)
-		},
+	return forwarding(with, server.Backend{
 		Node: func() string {
 			if inst := p.current(); inst != nil {
 				return inst.name
@@ -386,13 +356,6 @@ func (p *process) backend() server.Backend {
 			}
 			return b.Local()
 		},
-		Token: func(ctx context.Context, r api.TokenRequest, actor string) (api.TokenReply, error) {
-			b, err := with()
-			if err != nil {
-				return api.TokenReply{}, err
-			}
-			return b.Token(ctx, r, actor)
-		},
 		Stop: func(ctx context.Context, actor string) error {
 			b, err := with()
 			if err != nil {
@@ -400,34 +363,6 @@ func (p *process) backend() server.Backend {
 				return syscall.Kill(os.Getpid(), syscall.SIGTERM)
 			}
 			return b.Stop(ctx, actor)
-		},
-		Alert: func(ctx context.Context, r api.AlertRequest) (api.AlertReply, error) {
-			b, err := with()
-			if err != nil {
-				return api.AlertReply{}, err
-			}
-			return b.Alert(ctx, r)
-		},
-		Figures: func() api.Figures {
-			b, err := with()
-			if err != nil {
-				return api.Figures{}
-			}
-			return b.Figures()
-		},
-		Recover: func(ctx context.Context, r api.RecoverRequest, actor string) (api.RecoverReply, error) {
-			b, err := with()
-			if err != nil {
-				return api.RecoverReply{}, err
-			}
-			return b.Recover(ctx, r, actor)
-		},
-		Run: func(ctx context.Context, r api.RunRequest, actor string) (api.RunReply, error) {
-			b, err := with()
-			if err != nil {
-				return api.RunReply{}, err
-			}
-			return b.Run(ctx, r, actor)
 		},
 		Init: func(ctx context.Context, r api.InitRequest) error {
 			return p.found(ctx, "cluster-made", map[string]any{"name": r.Node, "cluster": r.Cluster}, func() error {
@@ -446,55 +381,6 @@ func (p *process) backend() server.Backend {
 			return directory{p.client}.metadata(ctx, agent)
 		},
 		Agents: func(ctx context.Context, class string) ([]string, error) { return directory{p.client}.list(ctx, class) },
-		Decisions: func(ctx context.Context, most int) ([]api.Decision, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.Decisions(ctx, most)
-		},
-		Builds: func(ctx context.Context) ([]api.Build, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.Builds(ctx)
-		},
-		Secrets: func(ctx context.Context) ([]api.SecretCheck, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.Secrets(ctx)
-		},
-		Audits: func(ctx context.Context, q audit.Query) ([]audit.Answer, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.Audits(ctx, q)
-		},
-		Dump: func(ctx context.Context, r api.DumpRequest, actor string) (api.DumpReply, error) {
-			b, err := with()
-			if err != nil {
-				return api.DumpReply{}, err
-			}
-			return b.Dump(ctx, r, actor)
-		},
-		Drill: func(ctx context.Context, r api.DrillRequest, actor string) (api.DrillReply, error) {
-			b, err := with()
-			if err != nil {
-				return api.DrillReply{}, err
-			}
-			return b.Drill(ctx, r, actor)
-		},
-		AllDecisions: func(ctx context.Context, most int) ([]api.Decision, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.AllDecisions(ctx, most)
-		},
 		Clients: func() []api.Client {
 			b, err := with()
 			if err != nil {
@@ -509,35 +395,7 @@ func (p *process) backend() server.Backend {
 			}
 			return b.SignOn(c, index)
 		},
-		Send: func(ctx context.Context, o *api.Send, user string, propose func(*command.Message) (uint64, error)) (*api.Delivery, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.Send(ctx, o, user, propose)
-		},
-		Trace: func(ctx context.Context, actor string) (<-chan api.Traced, func(), error) {
-			b, err := with()
-			if err != nil {
-				return nil, nil, err
-			}
-			return b.Trace(ctx, actor)
-		},
 		Records: func(ctx context.Context, from uint64) ([]byte, error) { return p.client.Lines(ctx, from) },
-		Latencies: func(ctx context.Context) []api.LinkState {
-			b, err := with()
-			if err != nil {
-				return nil
-			}
-			return b.Latencies(ctx)
-		},
-		Certify: func(r api.CertificateRequest) (string, command.Access, error) {
-			b, err := with()
-			if err != nil {
-				return "", command.Access{}, err
-			}
-			return b.Certify(r)
-		},
 		Events: func(ctx context.Context, after server.Cursor) ([]server.Told, server.Cursor, error) {
 			b, err := with()
 			if err != nil {
@@ -545,14 +403,7 @@ func (p *process) backend() server.Backend {
 			}
 			return b.Events(ctx, after)
 		},
-		Input: func(ctx context.Context, id string) (*api.DecisionInput, error) {
-			b, err := with()
-			if err != nil {
-				return nil, err
-			}
-			return b.Input(ctx, id)
-		},
-	}
+	})
 }
 
 // found makes or joins a cluster, records that, starts the instance and returns when it can be asked.
