@@ -55,6 +55,7 @@ type network struct {
 	raft    map[membership.NodeID]membership.RaftID
 	seen    map[membership.NodeID]membership.Incarnation
 	trust   keyring.Trust
+	cas     uint64        // counts the changes of trust.CAs
 	former  keyring.Trust // says who those are that were removed
 	shown   stream.Credentials
 	alarms  map[membership.NodeID][]string // about the certificates that connected peers showed
@@ -118,6 +119,11 @@ func newNetwork(d *instance, known layout) (*network, error) {
 				}
 			}
 			return id, err
+		},
+		Trust: func() uint64 {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			return n.cas
 		},
 		RenamesFrom: command.Level2,
 		CheckHello:  n.checkHello,
@@ -214,6 +220,9 @@ func (n *network) trustIn(l layout, cas [][]byte) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if !slices.EqualFunc(n.trust.CAs, certs, (*x509.Certificate).Equal) {
+		n.cas++
+	}
 	n.trust, n.former, n.ids, n.raft = t, former, ids, raft
 	return nil
 }

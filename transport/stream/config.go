@@ -209,6 +209,9 @@ type Config struct {
 	// Dial and Listen open connections; nil means TCP.
 	Dial   func(ctx context.Context, local netip.Addr, remote netip.AddrPort) (net.Conn, error)
 	Listen func(at netip.AddrPort) (net.Listener, error)
+	// Trust returns a number that is another one whenever Verify may refuse a peer that it took before, and whose key is the same. SetPeers
+	// verifies a connection once for each number; nil or 0 = each time.
+	Trust func() uint64
 	// Through returns what is used in place of a connection, dialled or accepted; nil = the connection itself.
 	Through func(net.Conn) net.Conn
 	// Jitter returns a number in [0,1) that spreads dials; nil means random.

@@ -10,6 +10,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/membership"
@@ -54,6 +55,8 @@ type conn struct {
 	inWake chan struct{} // a client message to handle
 	closed chan struct{} // closed by fail
 	ended  chan struct{} // closed when the connection is out of the endpoint's books
+
+	verified atomic.Uint64 // Config.Trust when SetPeers last verified it
 
 	// announced says that PeerUp was given, replaced that the connection took the place of one for which it was. Both are guarded by p.events.
 	announced, replaced bool

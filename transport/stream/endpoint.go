@@ -271,7 +271,14 @@ func (e *Endpoint) SetPeers(list []Peer) error {
 		e.startDials(p)
 	}
 	e.mu.Unlock()
+	var trust uint64
+	if e.cfg.Trust != nil {
+		trust = e.cfg.Trust()
+	}
 	for _, c := range check {
+		if c.verified.Swap(trust) == trust && trust != 0 {
+			continue
+		}
 		if id, err := e.cfg.Verify(c.chain, c.role); err != nil {
 			c.fail(err)
 		} else if id.Node != c.p.node {

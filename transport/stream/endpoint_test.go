@@ -286,6 +286,14 @@ func TestEndpoint_RemovedAndRevoked(t *testing.T) {
 			w.revoke(t, b.creds.Server.Certificate[0])
 			setPeers(t, a, b)
 		},
+		"other trust": func(t *testing.T, w *world, a, b *node) {
+			trust := uint64(1)
+			a.Endpoint.cfg.Trust = func() uint64 { return trust }
+			setPeers(t, a, b)
+			w.revoke(t, b.creds.Server.Certificate[0])
+			trust++
+			setPeers(t, a, b)
+		},
 		"new key": func(t *testing.T, _ *world, a, b *node) {
 			p := b.spec()
 			p.Key[0]++
@@ -307,7 +315,7 @@ func TestEndpoint_RemovedAndRevoked(t *testing.T) {
 			act(t, w, a, b)
 			a.wait("loss", func() bool { return len(a.downs) > 0 })
 			b.wait("loss", func() bool { return len(b.downs) > 0 })
-			want := map[string]error{"removed": ErrRemoved, "revoked": keyring.ErrRevoked, "new key": ErrRemoved, "new address": ErrRemoved}[name]
+			want := map[string]error{"removed": ErrRemoved, "revoked": keyring.ErrRevoked, "other trust": keyring.ErrRevoked, "new key": ErrRemoved, "new address": ErrRemoved}[name]
 			if err := a.downs[0].Err; !errors.Is(err, want) {
 				t.Errorf("PeerDown = %v, want %v", err, want)
 			}
