@@ -67,6 +67,9 @@ func (n *Node) sendResults() {
 	}
 }
 
+// gatherResources is the size of a cluster from which on a node with few operations, too, gathers results while the cluster is busy.
+const gatherResources = 300
+
 // gathers reports whether results wait for more of them.
 func (n *Node) gathers() bool {
 	waiting, urgent := n.member.Unsent()
@@ -82,6 +85,8 @@ func (n *Node) gathers() bool {
 		until = n.gatherSince.Add(gatherTime)
 	case waiting >= gatherRuns: // it has run low: the leader hands out more when it hears of that
 		n.refillBy = n.now.Add(refillTime)
+	case len(n.con.state.Pending) >= gatherRuns && len(n.con.state.Document.Config.Resources) >= gatherResources:
+		until = n.gatherSince.Add(refillTime) // others have much to do, and each entry takes their time
 	default:
 		until = n.refillBy
 	}
