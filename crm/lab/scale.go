@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/crm/api/client"
@@ -158,6 +159,8 @@ func loseThird(r *report, b *bench) {
 			return 0, err
 		}
 		names := b.lost(victim)
+		returned := sync.OnceValues(func() (time.Duration, error) { return b.comesBack(victim) })
+		go returned()           // it gets power while the others still start what it had
 		for b.running() < b.n { // counting them costs less than asking for the time of each
 			if time.Since(began) > scaleLimit {
 				return 0, fmt.Errorf("%d of %d resources are active", b.running(), b.n)
@@ -168,26 +171,32 @@ func loseThird(r *report, b *bench) {
 		if err != nil {
 			return 0, err
 		}
-		// The fence device switches it on again.
-		if err := b.poll(b.ctx, 10*time.Second, "the machine to have power", func() error {
-			if !victim.on() {
-				return errors.New("it is off")
-			}
-			return nil
-		}); err != nil {
+		took, err := returned()
+		if err != nil {
 			return 0, err
 		}
-		start := time.Now()
-		if err := b.poll(b.ctx, time.Minute, "an answer of "+victim.name, func() error {
-			_, err := victim.client.Configuration(b.ctx, client.Scope{Resource: "s0"}, false)
-			return err
-		}); err != nil {
-			return 0, err
-		}
-		back.values = append(back.values, time.Since(start).Seconds())
+		back.values = append(back.values, took.Seconds())
 		return last.Sub(began).Seconds(), nil
 	})
 	fmt.Fprintln(r.cfg.Out, back.row(r.cfg.Profile))
+}
+
+// comesBack waits until the fence device has switched a machine on, and takes the time from then to its first answer that is up to date.
+func (b *bench) comesBack(m *machine) (time.Duration, error) {
+	if err := b.poll(b.ctx, time.Minute, "the machine to have power", func() error {
+		if !m.on() {
+			return errors.New("it is off")
+		}
+		return nil
+	}); err != nil {
+		return 0, err
+	}
+	start := time.Now()
+	err := b.poll(b.ctx, time.Minute, "an answer of "+m.name, func() error {
+		_, err := m.client.Configuration(b.ctx, client.Scope{Resource: "s0"}, false)
+		return err
+	})
+	return time.Since(start), err
 }
 
 // attributes measures the tools with which agents set node attributes.
