@@ -31,7 +31,7 @@ build: ## bin/quorated, bin/crm and the compatibility names
 demo: build ## three nodes on loopback, a failover to watch (no root, under a minute); KEEP=1 leaves it running
 	@bin/quorate-lab demo $(if $(KEEP),--keep)
 
-test: ## everything that needs no root and no extra package; a package times out after 10 minutes
+test: ## everything that needs no root and no extra package: about 6 minutes on two cores; a package times out after 10 minutes
 	$(GO) test -timeout 10m ./...
 
 test-lab: build ## namespaces, real agents, faults: needs root and iproute2

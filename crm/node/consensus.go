@@ -182,7 +182,7 @@ func (c *consensus) refresh(now membership.Instant, r *replica.Role) {
 	}
 }
 
-// stale forgets that this node is caught up: what that was worth has changed.
+// stale makes this node ask again whether it is caught up, after the leader or the voters have changed.
 func (c *consensus) stale() {
 	c.fresh, c.barriers = false, nil
 }

@@ -442,7 +442,7 @@ func (m *members) leaderCheck() {
 	for _, id := range conf.Voters {
 		node := m.nodeID(id)
 		for i := range v.Members {
-			// The leader itself is here only as another process than the one that led, which votes like any other.
+			// A former leader that is heard counts as a voter like any other: it has restarted, or lost its majority.
 			if p := &v.Members[i]; p.Node == node && here(p.State) {
 				voters = append(voters, replica.Voter{ID: id, Applied: p.Applied})
 				reachable[id] = true

@@ -133,8 +133,8 @@ func (v *votes) reconfigured() {
 	v.update()
 }
 
-// forget takes back what was seen under the configuration of conf. It proves nothing for another one: entries may
-// have been committed by voters that are gone. Only who was the whole itself misses none.
+// forget resets seenAll when the voters change: former voters may have committed entries without this node.
+// A node that was the only voter has all entries, and keeps it.
 func (v *votes) forget() {
 	v.seenAll = len(v.conf.Voters) == 1 && v.conf.Voters[0] == v.n.cfg.RaftID && len(v.conf.Outgoing) == 0
 	v.n.con.stale()

@@ -247,8 +247,8 @@ func (r *Replica) Tick(now membership.Instant) {
 	})
 }
 
-// advance gives raft the ticks up to now. Time by which the owner is later than the deadline that NextTick gave, and one more
-// tick, is not counted: then this process was stopped or starved, and others cannot be accused of a silence during it.
+// advance gives raft the ticks up to now. Time in which this process was stopped or starved does not count, since it could
+// hear nobody then. That is all time from one tick after the deadline that NextTick gave.
 func (r *Replica) advance(now membership.Instant) {
 	if !r.started {
 		r.started, r.now, r.lastTick = true, now, now

@@ -84,7 +84,7 @@ func (r *Replica) Saved(now membership.Instant) error {
 		case surviveSaved:
 			return r.survived()
 		case surviveAsked:
-			return nil // what it vouches for was promised by who this is no more
+			return nil // the answers are dropped: they belong to the configuration that Survive ends
 		}
 		if r.trust.barring {
 			return r.barred()
