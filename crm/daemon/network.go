@@ -280,10 +280,8 @@ func (n *network) apply(first bool) error {
 			p.Addresses[at] = netip.AddrPortFrom(a, l.stream)
 			dp.Addresses[at] = netip.AddrPortFrom(a, l.dgram)
 			if m.Node == n.d.id.ID {
-				if bind, ok := n.d.config.Bind[link.Link]; ok {
-					if b, err := netip.ParseAddr(bind); err == nil {
-						a = b
-					}
+				if b, err := n.d.config.bound(link); err == nil {
+					a = b
 				}
 				local = append(local, stream.LocalLink{Link: membership.LinkID(at), Address: netip.AddrPortFrom(a, l.stream)})
 				sockets[membership.LinkID(at)] = netip.AddrPortFrom(a, l.dgram)
