@@ -125,8 +125,9 @@ func flood(t *trial) error {
 	if err != nil {
 		return err
 	}
+	pids := h.daemon(false)
 	memory := func() (n int, err error) {
-		for _, pid := range h.daemon(false) {
+		for _, pid := range pids {
 			data, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid))
 			if err != nil {
 				return 0, err
@@ -146,6 +147,8 @@ func flood(t *trial) error {
 	if err := t.sleep(time.Second); err != nil {
 		return err
 	}
+	// Between fork and exec an agent looks like a second runner, with all its memory: only what lasts is the daemon.
+	pids = slices.DeleteFunc(h.daemon(false), func(pid int) bool { return !slices.Contains(pids, pid) })
 	t.clients.end() // their writes fill the log, by more the longer the gigabyte takes
 	before, err := memory()
 	if err != nil {
