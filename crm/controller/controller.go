@@ -386,7 +386,13 @@ func moves(p *transition.Progress) bool {
 // Idle reports whether nothing is under way and the last decision had nothing to do.
 func (l *Leader) Idle() bool {
 	return l.progress != nil && !l.dirty && !l.configured && l.asked == nil && !l.fresh && !l.dispatching && !l.nodesAsked && len(l.inFlight) == 0 &&
-		len(l.state.Pending) == 0 && l.progress.Left() == 0 && l.state.StatusRevision <= l.decided
+		!slices.ContainsFunc(l.state.Pending, l.awaited) && l.progress.Left() == 0 && l.state.StatusRevision <= l.decided
+}
+
+// awaited reports whether the result of an action can come. With fencing off, what a lost node was handed stays pending until it is back.
+func (l *Leader) awaited(p command.Pending) bool {
+	m := l.state.Member(p.Node)
+	return m != nil && m.Online
 }
 
 // Left is the number of actions that the present transition has still to begin.

@@ -351,3 +351,17 @@ func TestLeader_BurstOfAttributes(t *testing.T) {
 		b.propose()
 	}
 }
+
+// Without fencing a decision does without a lost node, and nobody waits for what that was doing.
+func TestLeader_IdleWithoutALostNode(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "n1", "n2")
+	b.graph = graph(op(1, "a_start_0 n2"))
+	b.expect("first", b.settle(), "a_start_0 n2")
+	b.graph = graph()
+	b.l.SetView([]NodeView{{Name: "n1", Reachable: true, Incarnation: 1, Boot: "b"}, {Name: "n2", Lost: true, Incarnation: 1}})
+	b.settle()
+	if len(b.s.Pending) != 1 || !b.l.Idle() {
+		t.Errorf("%d actions are pending, idle %v; want 1, true", len(b.s.Pending), b.l.Idle())
+	}
+}
