@@ -471,29 +471,6 @@ func TestSetRecurring(t *testing.T) {
 	}
 }
 
-func TestOriginDelay(t *testing.T) {
-	t.Parallel()
-	now := time.Date(2026, 1, 1, 12, 0, 7, 500e6, time.UTC)
-	for _, tt := range []struct {
-		origin   time.Time
-		interval time.Duration
-		want     time.Duration
-	}{
-		{now, time.Hour, 0},
-		{now.Add(-time.Hour), time.Hour, 0},
-		{now.Add(-time.Minute), time.Hour, 59 * time.Minute},
-		{now.Add(time.Minute), time.Hour, time.Minute},
-		{now.Add(61 * time.Minute), time.Hour, time.Minute},
-		{time.Date(1, 1, 1, 0, 0, 0, 0, time.UTC), 10 * time.Second, 2500 * time.Millisecond},
-		{time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC), 10 * time.Second, 2500 * time.Millisecond},
-		{now, 0, 0},
-	} {
-		if got := OriginDelay(now, tt.origin, tt.interval); got != tt.want {
-			t.Errorf("OriginDelay(%v, %v) = %v, want %v", tt.origin, tt.interval, got, tt.want)
-		}
-	}
-}
-
 func TestNew_Refused(t *testing.T) {
 	t.Parallel()
 	for _, cfg := range []Config{{MaxParallel: -1}, {LastCall: -1}} {

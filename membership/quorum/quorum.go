@@ -10,7 +10,6 @@
 package quorum
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -24,9 +23,6 @@ type ID = identity.RaftID
 // only faults that nobody has.
 const MaxVoters = 7
 
-// ErrConfig is wrapped by the errors of [Config.Validate].
-var ErrConfig = errors.New("invalid quorum settings")
-
 // Config is what the cluster has agreed about votes.
 type Config struct {
 	// Voters are the members with a vote, witnesses included.
@@ -39,27 +35,6 @@ type Config struct {
 	// two voters without a tie-breaker, either may fence, and delays decide the race. Of four or more
 	// without one, neither half may.
 	TieBreaker ID
-}
-
-// Validate reports what is wrong with the settings.
-func (c Config) Validate() error {
-	if len(c.Voters) == 0 {
-		return fmt.Errorf("%w: no voter; at least one member must vote", ErrConfig)
-	}
-	if len(c.Voters) > identity.MaxMembers {
-		return fmt.Errorf("%w: %d voters, at most %d", ErrConfig, len(c.Voters), identity.MaxMembers)
-	}
-	v := sorted(c.Voters)
-	if v[0] == 0 {
-		return fmt.Errorf("%w: 0 is no raft identity", ErrConfig)
-	}
-	if len(v) != len(c.Voters) {
-		return fmt.Errorf("%w: a voter is listed twice in %v", ErrConfig, c.Voters)
-	}
-	if c.TieBreaker != 0 && !slices.Contains(v, c.TieBreaker) {
-		return fmt.Errorf("%w: tie-breaker %d is not a voter; voters are %v", ErrConfig, c.TieBreaker, v)
-	}
-	return nil
 }
 
 // Needed is the number of votes that are more than half of the given number of voters.

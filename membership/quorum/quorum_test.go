@@ -1,9 +1,7 @@
 package quorum
 
 import (
-	"errors"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -119,26 +117,6 @@ func TestDecide_NeverTwoQuorateSides(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestConfig_Validate(t *testing.T) {
-	t.Parallel()
-	if err := (Config{Voters: ids(3, 1), TieBreaker: 1}).Validate(); err != nil {
-		t.Error(err)
-	}
-	for _, tt := range []struct {
-		c    Config
-		want string
-	}{
-		{Config{}, "no voter"},
-		{Config{Voters: ids(1, 0)}, "0 is no raft identity"},
-		{Config{Voters: ids(1, 1)}, "listed twice"},
-		{Config{Voters: ids(1), TieBreaker: 2}, "tie-breaker 2 is not a voter"},
-	} {
-		if err := tt.c.Validate(); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%+v: error %v, want one with %q", tt.c, err, tt.want)
-		}
-	}
 }
 
 func TestTarget(t *testing.T) {

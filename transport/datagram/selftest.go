@@ -11,10 +11,8 @@ import (
 // ErrSelfTest: the cipher accepted a forged packet or refused a good one. The process must not go on.
 var ErrSelfTest = errors.New("datagram self-test failed")
 
-// SelfTest sends a good packet and forged ones through a pair of sessions with fixed keys: the good one must be opened, and each
+// selfTest sends a good packet and forged ones through a pair of sessions with fixed keys: the good one must be opened, and each
 // forged one dropped. A socket does it before it is opened, so that a fault which switches authentication off ends the start.
-func SelfTest() error { return selfTest(nil) }
-
 func selfTest(aead func([]byte) (cipher.AEAD, error)) error {
 	pair := func(secret byte) (a, b *Session, err error) {
 		if a, err = NewSession(Config{Local: 1, Peer: 2, aead: aead}); err != nil {

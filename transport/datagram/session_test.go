@@ -595,8 +595,8 @@ func (strict) Open([]byte, []byte, []byte, []byte) ([]byte, error) { return nil,
 
 func TestSelfTest(t *testing.T) {
 	t.Parallel()
-	if err := SelfTest(); err != nil {
-		t.Fatalf("SelfTest() = %v", err)
+	if err := selfTest(nil); err != nil {
+		t.Fatalf("selfTest() = %v", err)
 	}
 	for name, wrap := range map[string]func(cipher.AEAD) cipher.AEAD{
 		"lax":    func(a cipher.AEAD) cipher.AEAD { return lax{a} },

@@ -87,10 +87,6 @@ func mergeColocations(to, from []*model.Colocation, asDependent bool) []*model.C
 	return to
 }
 
-// ThisWith lists the colocations that have r as the dependent, directly or through what it belongs to, in the
-// order of docs/policy/placement.md 6.1 and 6.2. Prepare must have run. The list is not to be changed.
-func ThisWith(_ *model.Cluster, r *model.Resource) []*model.Colocation { return colocations(r, true) }
-
 // WithThis lists the colocations that have r as the primary.
 func WithThis(_ *model.Cluster, r *model.Resource) []*model.Colocation { return colocations(r, false) }
 
