@@ -394,6 +394,25 @@ func replaceMember(t *trial) error {
 		return err
 	}
 	away := t.nodes[slices.IndexFunc(t.nodes, func(m *machine) bool { return m != leaving && m != l })]
+	// No instance of a clone stops while another one is on a machine that waits to be fenced, so the one that leaves must have none.
+	for _, r := range t.def.Config.Resources {
+		if r.Kind != cib.Clone {
+			continue
+		}
+		if _, err := t.crm(l, "resource", "ban", r.ID, leaving.name); err != nil {
+			return err
+		}
+		if err := t.poll(t.ctx, convergence, r.ID+" to leave "+leaving.name, func() error {
+			if s, err := t.state(t.ctx); err != nil {
+				return err
+			} else if h := s.Document.Status.Node(leaving.name).Resource(r.Members[0].ID); h != nil && h.Active() {
+				return errors.New("it is active")
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
 	// The one that is cut off stays so, and is not fenced while it is: the others must get on without it.
 	t.power.SetMode(PowerRefuse)
 	defer t.power.SetMode(PowerOK)
