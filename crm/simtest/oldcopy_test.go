@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/raftlog/simdisk"
 )
 
@@ -53,4 +55,44 @@ func TestOldCopy_BeforeTheVoteIsBack(t *testing.T) {
 		w.until("both vote", func() bool { return b.proc != nil && len(a.proc.n.Members().Voters) == 2 && w.sameLogs() })
 		w.setBack(a, a.disk.Copy, old)
 	})
+}
+
+// TestOldCopy_OfAllVoters: both voters come back from copies, before the member without a vote that has all of the log. It has a vote by then, or none.
+func TestOldCopy_OfAllVoters(t *testing.T) {
+	for _, votes := range []bool{true, false} {
+		scriptedOf(t, 3, func(w *world) {
+			late := w.busiest()
+			voter := func(value string) {
+				w.operator.do("vote", func(s *command.State) *command.Entry {
+					obj, _ := cib.FindObject(&s.Document.Config, cib.KindNode, late.name)
+					obj = obj.Clone()
+					obj.Node.Voter = value
+					return config(s, cib.Change{Kind: cib.KindNode, ID: late.name, Object: &obj})
+				}, nil)
+				w.run(w.now + 10*time.Second)
+			}
+			voter("no")
+			old := map[*machine]*simdisk.Image{}
+			for _, m := range w.machines {
+				old[m] = m.disk.Image()
+			}
+			w.want(old[late].Voters() == 2, "%s still votes", late.name)
+			if w.run(w.now + 3*time.Second); votes {
+				voter("")
+			}
+			w.until("all have the same log", w.sameLogs)
+			for _, m := range w.machines {
+				m.powerOff("all machines lose power")
+				if m != late {
+					w.want(m.disk.Copy(old[m]) == nil, "the copy cannot be put back")
+					m.diskLost = true
+					m.powerOn()
+				}
+			}
+			w.run(w.now + 10*time.Second)
+			late.powerOn()
+			voter("")
+			w.regain("the folders were copied back")
+		})
+	}
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/quorate/quorate/membership"
 )
 
-// In raft only a leader hands out its log. When the only voter comes back from an older copy, what it has lost is with members that cannot
-// lead, and it must not lead without it. So it borrows the log of the one that has most, in the messages of a leader, and then stands as if it
-// had lost nothing. To let that member lead instead would make two that each take themselves for the only voter.
+// In raft only a leader hands out its log. When all voters come back from older copies, what they have lost is with members that cannot
+// lead, and none must lead without it. So each borrows the log of the one that has most, in the messages of a leader, and then stands as if it
+// had lost nothing. To let that member lead instead would make two sets of voters.
 
 const (
 	// lent is the context of a MsgApp or MsgSnap that comes from no leader.
@@ -21,10 +21,10 @@ const (
 	borrowAgain = time.Second
 )
 
-// lender is the member whose log this replica borrows if it is the only voter; 0 = none. Whether it is, the lender judges: an older copy may
+// lender is the member whose log this replica borrows if that has no vote; 0 = none. Whether it has one, the lender judges: an older copy may
 // not know.
 func (r *Replica) lender() membership.RaftID {
-	for _, id := range r.electorate() {
+	for _, id := range r.witnesses() {
 		if r.trust.heard[id].end == r.trust.debt {
 			return id
 		}
@@ -54,7 +54,8 @@ func (r *Replica) borrow() {
 // lend answers that. A member that votes by now stands for election instead.
 func (r *Replica) lend(ask *raftpb.Message) {
 	end, ok := r.end()
-	if !ok || !slices.Equal(r.conf.GetVoters(), []uint64{ask.GetFrom()}) || end.term > ask.GetTerm() || !(position{ask.GetLogTerm(), ask.GetIndex()}).less(end) {
+	voters := r.conf.GetVoters()
+	if !ok || !slices.Contains(voters, ask.GetFrom()) || slices.Contains(voters, uint64(r.cfg.ID)) || end.term > ask.GetTerm() || !(position{ask.GetLogTerm(), ask.GetIndex()}).less(end) {
 		return
 	}
 	after := ask.GetIndex()

@@ -112,7 +112,7 @@ func (r *Replica) Missing() (older bool, silent []membership.RaftID) {
 	if r.trust.standing == sound {
 		return false, nil
 	}
-	for _, id := range r.electorate() {
+	for _, id := range r.witnesses() {
 		if _, ok := r.trust.heard[id]; !ok {
 			silent = append(silent, id)
 		}
@@ -129,6 +129,21 @@ func (r *Replica) electorate() []membership.RaftID {
 	}
 	if len(list) == 0 && r.cfg.Doubted && r.cfg.Fellows != nil {
 		list = slices.DeleteFunc(r.cfg.Fellows(), self)
+	}
+	return list
+}
+
+// witnesses are the members that are asked: the electorate and, when all of it are copies as well, the learners. One of these may have got a vote
+// since the copies were made, and have what the voters have lost.
+func (r *Replica) witnesses() []membership.RaftID {
+	list := r.electorate()
+	if r.trust.standing != doubted || slices.ContainsFunc(list, func(id membership.RaftID) bool { return r.trust.heard[id].worth != oldCopy }) {
+		return list
+	}
+	for _, id := range raftIDs(r.conf.GetLearners()) {
+		if id != r.cfg.ID && !slices.Contains(list, id) {
+			list = append(list, id)
+		}
 	}
 	return list
 }
@@ -185,7 +200,7 @@ func (r *Replica) ask() {
 		return
 	}
 	t.askAt = r.now.Add(askAgain)
-	list := r.electorate()
+	list := r.witnesses()
 	for id := range t.heard {
 		if !slices.Contains(list, id) {
 			list = append(list, id)
@@ -346,7 +361,19 @@ func (r *Replica) informed() bool {
 			good++
 		}
 	}
-	return good >= need || all > 0 && all == len(voters)
+	if good >= need {
+		return true
+	}
+	if all == 0 || all < len(voters) {
+		return false
+	}
+	for _, w := range r.trust.heard {
+		if w.worth != oldCopy {
+			return true
+		}
+	}
+	_, silent := r.Missing()
+	return len(silent) == 0
 }
 
 // barVotes gives up the votes of all terms that anybody has seen: this replica may have voted in them.
