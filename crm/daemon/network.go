@@ -280,8 +280,10 @@ func (n *network) apply(first bool) error {
 			p.Addresses[at] = netip.AddrPortFrom(a, l.stream)
 			dp.Addresses[at] = netip.AddrPortFrom(a, l.dgram)
 			if m.Node == n.d.id.ID {
-				if b, err := n.d.config.bound(link); err == nil {
-					a = b
+				if a, err = n.d.config.bound(link); err != nil {
+					n.d.log.Warn("address of a node is not usable", "link", link.Link, "error", err)
+				} else if a != p.Addresses[at].Addr() && first {
+					n.d.log.Info("bind names another address than the one that the others use", "link", link.Link, "bound", a, "address", link.Address)
 				}
 				local = append(local, stream.LocalLink{Link: membership.LinkID(at), Address: netip.AddrPortFrom(a, l.stream)})
 				sockets[membership.LinkID(at)] = netip.AddrPortFrom(a, l.dgram)

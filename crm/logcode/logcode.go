@@ -72,5 +72,5 @@ var Codes = []Code{
 	{"process-ended", "The node process has ended or had to be killed. Its services may run on.", "The lines before say why. `systemctl status quorated` shows whether it is back.",
 		[]string{"node process", "this process ends", "signal not passed on"}},
 	{"systemd-untold", "systemd could not be told that the daemon is ready or is stopping.", "The unit needs Type=notify and NotifyAccess=main.", []string{"systemd is not told"}},
-	{"daemon-fault", "The daemon failed at something that should always work.", "Look at disk and memory. `crm report` packs what a report of the fault needs.", []string{"replica", "encode snapshot", "launcher", "request failed"}},
+	{"daemon-fault", "The daemon failed at something that should always work.", "The field `error` names the cause, such as disk, memory or systemd. `crm report` packs what a report of the fault needs.", []string{"replica", "encode snapshot", "launcher", "request failed"}},
 }

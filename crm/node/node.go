@@ -161,6 +161,7 @@ type Node struct {
 
 	runs        map[executor.Key]command.ActionID // actions given to the executor
 	solo        uint64
+	replayTo    uint64                      // entries up to here were applied, and logged, by an earlier process
 	devices     map[string]bool             // fence devices that are active on this node
 	local       []localResult               // results that need no agent
 	taken       []string                    // runs that finished since the last Ready
@@ -225,6 +226,7 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 	if n.con.rep, err = replica.New(cfg.Replica); err != nil {
 		return nil, err
 	}
+	n.replayTo = n.con.rep.Applied()
 	if err := n.mem.init(n); err != nil {
 		return nil, err
 	}

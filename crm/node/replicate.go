@@ -182,10 +182,13 @@ func (n *Node) applied(a applied) {
 	}
 	for i := range a.outcomes {
 		o := &a.outcomes[i]
+		n.out.MembersChanged = n.out.MembersChanged || o.MembersChanged
+		if n.con.state.Index <= n.replayTo {
+			continue
+		}
 		if o.Err != nil {
 			n.note(Warn, "entry refused", "kind", int(o.Kind), "error", o.Err)
 		}
-		n.out.MembersChanged = n.out.MembersChanged || o.MembersChanged
 		for i := range o.Failed {
 			if f := &o.Failed[i]; n.leader != nil || f.Node == n.cfg.Name {
 				n.note(Warn, "operation failed", "resource", f.Resource, "operation", f.Task, "interval", time.Duration(f.IntervalMS)*time.Millisecond,

@@ -258,7 +258,11 @@ func (s *Shell) cmdBackupList(c *call) error {
 	}
 	rows := [][]string{{"CLUSTER", "TIME", "KIB", "FILE"}}
 	for _, b := range list {
-		rows = append(rows, []string{b.Cluster, b.Time.Local().Format(time.DateTime), strconv.FormatInt((b.Bytes+1023)/1024, 10), b.File})
+		size := "-" // a program need not tell it
+		if b.Bytes > 0 {
+			size = strconv.FormatInt((b.Bytes+1023)/1024, 10)
+		}
+		rows = append(rows, []string{b.Cluster, b.Time.Local().Format(time.DateTime), size, b.File})
 	}
 	s.table(rows)
 	return nil
@@ -414,9 +418,10 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 	name := backupName(content.Cluster, content.Time)
 	if o.program == "" {
 		name = filepath.Join(s.backupFolder(o.planOptions.rest), name)
-	}
-	if o.program == "" {
 		dropUnfinished(filepath.Dir(name), time.Now())
+	} else {
+		// Names count seconds, and a program may write over what it has: the next backup must get another one.
+		defer func() { time.Sleep(min(time.Until(content.Time.Truncate(time.Second).Add(time.Second)), time.Second)) }()
 	}
 	missing := s.takeData(c.ctx, o, content, name)
 	var buf bytes.Buffer

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/contract"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/verify"
 )
 
 // testInstance is the name under which agents are tried; it stands in the names of their state files.
@@ -94,6 +95,11 @@ func (s *Shell) cmdRaTest(c *call) error {
 			return runAgent(run, daemons, scratch, file, agents.Host{OCFRoot: s.ocfRoot(), ToolDir: toolDir(), Node: node},
 				agents.Request{Resource: testInstance, Agent: ref, Operation: op, Timeout: timeout, Params: params, Meta: meta})
 		}})
+	for parameter, value := range params {
+		for i := 0; value != "" && verify.Private(meta, parameter) && i < len(steps); i++ {
+			steps[i].Detail = strings.ReplaceAll(steps[i].Detail, value, "(secret)")
+		}
+	}
 	if after, _ := fileSum(file); after != sum {
 		steps = append(steps, contract.Step{Name: "the agent's file", Result: contract.Failed, Detail: "it was changed during the trial"})
 	}
