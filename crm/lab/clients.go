@@ -123,3 +123,28 @@ func outcomeOf(err error) Outcome {
 	}
 	return OutcomeUnknown
 }
+
+// count gives the requests so far that were answered, and those of unknown outcome.
+func (cl *clients) count() (writes, reads, unknown int) {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	for _, op := range cl.ops {
+		switch {
+		case op.Outcome == OutcomeUnknown:
+			unknown++
+		case op.Outcome == OutcomeOK && op.Write:
+			writes++
+		case op.Outcome == OutcomeOK:
+			reads++
+		}
+	}
+	return writes, reads, unknown
+}
+
+// enough says why the history is too short to be judged; nil = it is not.
+func (cl *clients) enough() error {
+	if writes, reads, _ := cl.count(); writes < 20 || reads < 20 {
+		return fmt.Errorf("only %d writes and %d reads of clients were answered", writes, reads)
+	}
+	return nil
+}

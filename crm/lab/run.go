@@ -268,6 +268,9 @@ func (t *trial) run(cs labCase) error {
 	watch := t.watch()
 	t.clients = startClients(t.ctx, t.cluster)
 	caseErr := cs.run(t)
+	if caseErr == nil { // a case may be over before the clients have asked much
+		caseErr = t.poll(t.ctx, 10*time.Second, "answers to clients", t.clients.enough)
+	}
 	t.evidence.Ops = t.clients.end()
 	if caseErr == nil {
 		t.evidence.Rest, caseErr = t.rest(t.ctx, convergence)
@@ -292,22 +295,9 @@ func (t *trial) run(cs labCase) error {
 		}
 		return errors.Join(append([]error{caseErr}, broken...)...)
 	}
-	var writes, reads, unknown int
-	for _, op := range t.evidence.Ops {
-		switch {
-		case op.Outcome == OutcomeUnknown:
-			unknown++
-		case op.Outcome == OutcomeOK && op.Write:
-			writes++
-		case op.Outcome == OutcomeOK:
-			reads++
-		}
-	}
+	writes, reads, unknown := t.clients.count()
 	t.figure(writeGap, longestGap(t.evidence.Ops).Seconds(), "s")
 	t.note("%d writes, %d reads, %d requests of unknown outcome", writes, reads, unknown)
-	if writes < 20 || reads < 20 {
-		return fmt.Errorf("only %d writes and %d reads of clients were answered", writes, reads)
-	}
 	return nil
 }
 
