@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -14,6 +15,17 @@ func (w *world) until(what string, holds func() bool) {
 	for end := w.now + time.Minute; !holds() && w.run(w.now+100*time.Microsecond); {
 		w.want(w.now < end, "waited a minute until %s", what)
 	}
+}
+
+// setVoter configures whether a machine may vote, and lets that take effect.
+func (w *world) setVoter(m *machine, value string) {
+	w.operator.do("vote", func(s *command.State) *command.Entry {
+		obj, _ := cib.FindObject(&s.Document.Config, cib.KindNode, m.name)
+		obj = obj.Clone()
+		obj.Node.Voter = value
+		return config(s, cib.Change{Kind: cib.KindNode, ID: m.name, Object: &obj})
+	}, nil)
+	w.run(w.now + 10*time.Second)
 }
 
 // setBack cuts the power of all machines, and gives one of them an older disk.
@@ -62,23 +74,14 @@ func TestOldCopy_OfAllVoters(t *testing.T) {
 	for _, votes := range []bool{true, false} {
 		scriptedOf(t, 3, func(w *world) {
 			late := w.busiest()
-			voter := func(value string) {
-				w.operator.do("vote", func(s *command.State) *command.Entry {
-					obj, _ := cib.FindObject(&s.Document.Config, cib.KindNode, late.name)
-					obj = obj.Clone()
-					obj.Node.Voter = value
-					return config(s, cib.Change{Kind: cib.KindNode, ID: late.name, Object: &obj})
-				}, nil)
-				w.run(w.now + 10*time.Second)
-			}
-			voter("no")
+			w.setVoter(late, "no")
 			old := map[*machine]*simdisk.Image{}
 			for _, m := range w.machines {
 				old[m] = m.disk.Image()
 			}
 			w.want(old[late].Voters() == 2, "%s still votes", late.name)
 			if w.run(w.now + 3*time.Second); votes {
-				voter("")
+				w.setVoter(late, "")
 			}
 			w.until("all have the same log", w.sameLogs)
 			for _, m := range w.machines {
@@ -91,8 +94,51 @@ func TestOldCopy_OfAllVoters(t *testing.T) {
 			}
 			w.run(w.now + 10*time.Second)
 			late.powerOn()
-			voter("")
+			w.setVoter(late, "")
 			w.regain("the folders were copied back")
+		})
+	}
+}
+
+// TestOldCopy_FirstWitnessLags: most voters come back from copies, with a member that is no copy but was off when the last changes were made.
+// Only a member without a vote has these, and it boots last.
+func TestOldCopy_FirstWitnessLags(t *testing.T) {
+	for name, at := range map[string]int{"a voter": 2, "a learner": 3} {
+		t.Run(name, func(t *testing.T) {
+			scriptedOf(t, 5, func(w *world) {
+				lags, late := w.machines[at], w.machines[4]
+				w.setVoter(late, "no")
+				w.setVoter(w.machines[3], "no")
+				old := map[*machine]*simdisk.Image{}
+				for _, m := range w.machines {
+					old[m] = m.disk.Image()
+				}
+				w.dark(lags)
+				w.run(w.now + 10*time.Second)
+				w.until("the last one has the whole log", func() bool {
+					index, term := late.disk.Image().Last()
+					return !slices.ContainsFunc(w.machines, func(m *machine) bool {
+						i, t := m.disk.Image().Last()
+						return m != lags && (i != index || t != term)
+					})
+				})
+				lags.noPower = false
+				for _, m := range w.machines {
+					m.powerOff("all machines lose power")
+				}
+				for _, m := range w.machines[:4] {
+					if m != lags {
+						w.want(m.disk.Copy(old[m]) == nil, "the copy cannot be put back")
+						m.diskLost = true
+					}
+					m.powerOn()
+				}
+				w.run(w.now + 10*time.Second)
+				late.powerOn()
+				w.setVoter(late, "")
+				w.setVoter(w.machines[3], "")
+				w.regain("the folders were copied back")
+			})
 		})
 	}
 }

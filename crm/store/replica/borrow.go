@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/membership"
 )
 
-// In raft only a leader hands out its log. When all voters come back from older copies, what they have lost is with members that cannot
+// In raft only a leader hands out its log. When most voters come back from older copies, what they have lost may be only with members that cannot
 // lead, and none must lead without it. So each borrows the log of the one that has most, in the messages of a leader, and then stands as if it
 // had lost nothing. To let that member lead instead would make two sets of voters.
 

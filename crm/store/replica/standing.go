@@ -133,11 +133,11 @@ func (r *Replica) electorate() []membership.RaftID {
 	return list
 }
 
-// witnesses are the members that are asked: the electorate and, when all of it are copies as well, the learners. One of these may have got a vote
-// since the copies were made, and have what the voters have lost.
+// witnesses are the members that are asked: the electorate and, when too many of it are copies as well, the learners, which may
+// have what the voters have lost.
 func (r *Replica) witnesses() []membership.RaftID {
 	list := r.electorate()
-	if r.trust.standing != doubted || slices.ContainsFunc(list, func(id membership.RaftID) bool { return r.trust.heard[id].worth != oldCopy }) {
+	if _, copies, need := r.testimony(); r.trust.standing != doubted || len(list)-copies >= need {
 		return list
 	}
 	for _, id := range raftIDs(r.conf.GetLearners()) {
@@ -347,33 +347,26 @@ func (r *Replica) informed() bool {
 			return true
 		}
 	}
+	if good, _, need := r.testimony(); good >= need {
+		return true
+	}
+	// Any one member may be the last that has it. What nobody has any more is lost.
+	_, silent := r.Missing()
+	return len(silent) == 0 && len(r.electorate()) > 0
+}
+
+// testimony counts the answers of the electorate from sound storage and from copies. An entry that was committed is on a majority, so one of
+// any need sound members has it. A sole voter's learner may be a voter that it has forgotten.
+func (r *Replica) testimony() (good, copies, need int) {
 	voters := r.electorate()
-	// Such an entry is on a majority, so that of these one has it, unless that has lost it, too. What nobody has any more is lost. A sole
-	// voter's learner may be a voter that it has forgotten.
-	need := len(voters) + 1 - quorum.Needed(len(voters)+1) + 1
-	good, all := 0, 0
 	for _, id := range voters {
-		w, ok := r.trust.heard[id]
-		if ok {
-			all++
-		}
-		if ok && w.worth != oldCopy {
+		if w, ok := r.trust.heard[id]; w.worth == oldCopy {
+			copies++
+		} else if ok {
 			good++
 		}
 	}
-	if good >= need {
-		return true
-	}
-	if all == 0 || all < len(voters) {
-		return false
-	}
-	for _, w := range r.trust.heard {
-		if w.worth != oldCopy {
-			return true
-		}
-	}
-	_, silent := r.Missing()
-	return len(silent) == 0
+	return good, copies, len(voters) + 1 - quorum.Needed(len(voters)+1) + 1
 }
 
 // barVotes gives up the votes of all terms that anybody has seen: this replica may have voted in them.
