@@ -9,10 +9,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"time"
-
-	"github.com/fxamacker/cbor/v2"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
@@ -25,26 +22,14 @@ const (
 	pastTime    = 3 * time.Second // for a member to answer: it reads one file
 	pastAudit   = time.Minute     // for it to read its whole audit log
 	pastMost    = maxDecisions    // decisions in a list
-	pastAnswers = 4               // that this node prepares at a time; one more is not answered, and asked again by a person
+	pastAnswers = 4               // that this node prepares at a time; one more is not answered, and comes again
 	pastLevel   = 2               // members of the first release do not know the question
 )
 
 // past has the decisions of other members, of which each keeps those that it made as leader, and what they measure on their links. Its methods may be called by several goroutines.
 type past struct {
-	d       *instance
-	answers chan struct{} // a place for each answer that is being prepared
-	dumps   chan struct{} // the same for pieces of dumps, each of which may have to be waited for
-	offers  chan struct{} // and for records that are to be copied, which must not keep a person from an answer
-
-	mu     sync.Mutex // guards what follows
-	asked  map[uint64]pastQuestion
-	number uint64 // of the last question
-}
-
-// pastQuestion is one that a member was asked.
-type pastQuestion struct {
-	to     membership.NodeID
-	answer chan pastNotice // has room for the one answer
+	d *instance
+	*questions
 }
 
 // pastNotice asks a member for its newest decisions (Most) or the input of one (ID), or answers. It goes over a stream, so the sender is
@@ -67,7 +52,31 @@ type pastNotice struct {
 }
 
 func newPast(d *instance) *past {
-	return &past{d: d, answers: make(chan struct{}, pastAnswers), dumps: make(chan struct{}, pastAnswers), offers: make(chan struct{}, pastAnswers), asked: map[uint64]pastQuestion{}, number: uint64(d.loop.incarnation)}
+	p := &past{d: d, questions: newQuestions(uint64(d.loop.incarnation))}
+	p.whom, p.prepare = p.others, p.answer
+	p.spawn = func(f func()) { d.net.group.Go(f) }
+	p.transmit = func(ctx context.Context, to membership.NodeID, data []byte) error {
+		err := d.net.stream.SendWait(ctx, to, transport.ClassClient, data)
+		if err != nil {
+			d.log.Debug("question or answer", "peer", int(to), "error", err)
+		}
+		return err
+	}
+	return p
+}
+
+// others are the members that are online and understand questions.
+func (p *past) others(ctx context.Context) (out []membership.NodeID) {
+	s, err := p.d.loop.State(ctx, false)
+	if err != nil {
+		return nil
+	}
+	for i := range s.Members {
+		if x := &s.Members[i]; x.Online && !x.Removed && x.Name != p.d.name && x.Feature >= pastLevel {
+			out = append(out, membership.NodeID(x.NodeID))
+		}
+	}
+	return out
 }
 
 // decisions lists what this node and all members that can be reached decided, newest first, at most most of them.
@@ -136,98 +145,6 @@ func (p *past) input(ctx context.Context, id string) (*api.DecisionInput, error)
 		return nil, fmt.Errorf("decision %s of another member: %w", id, err)
 	}
 	return in, nil
-}
-
-// ask asks all other members that are online, and returns the answers that came in time.
-func (p *past) ask(ctx context.Context, m pastNotice) (out [][]byte) {
-	ctx, cancel := context.WithTimeout(ctx, m.patience())
-	defer cancel()
-	s, err := p.d.loop.State(ctx, false)
-	if err != nil {
-		return nil
-	}
-	var group sync.WaitGroup
-	var mu sync.Mutex
-	for i := range s.Members {
-		if x := &s.Members[i]; x.Online && !x.Removed && x.Name != p.d.name && x.Feature >= pastLevel {
-			group.Go(func() {
-				if data := p.one(ctx, membership.NodeID(x.NodeID), m); len(data) > 0 {
-					mu.Lock()
-					defer mu.Unlock()
-					out = append(out, data)
-				}
-			})
-		}
-	}
-	group.Wait()
-	return out
-}
-
-func (p *past) one(ctx context.Context, to membership.NodeID, m pastNotice) []byte {
-	q := pastQuestion{to, make(chan pastNotice, 1)}
-	p.mu.Lock()
-	p.number++
-	m.Kind, m.Number = noticePast, p.number
-	p.asked[m.Number] = q
-	p.mu.Unlock()
-	defer func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		delete(p.asked, m.Number)
-	}()
-	if err := p.send(ctx, to, &m); err != nil {
-		return nil
-	}
-	select {
-	case a := <-q.answer:
-		return a.Data
-	case <-ctx.Done():
-		return nil
-	}
-}
-
-func (p *past) send(ctx context.Context, to membership.NodeID, m *pastNotice) error {
-	data, err := cbor.Marshal(m)
-	if err != nil {
-		return err
-	}
-	return p.d.net.stream.SendWait(ctx, to, transport.ClassClient, data)
-}
-
-// take handles a message from a member; false = it is another kind of message.
-func (p *past) take(ctx context.Context, from membership.NodeID, payload []byte) bool {
-	var m pastNotice
-	if err := cbor.Unmarshal(payload, &m); err != nil || m.Kind != noticePast {
-		return false
-	}
-	if m.Answer {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if q, ok := p.asked[m.Number]; ok && q.to == from {
-			delete(p.asked, m.Number)
-			q.answer <- m // has room
-		}
-		return true
-	}
-	places := p.answers
-	if m.Dump != nil {
-		places = p.dumps
-	} else if m.Copy != nil {
-		places = p.offers
-	}
-	select {
-	case places <- struct{}{}:
-		p.d.net.group.Go(func() {
-			defer func() { <-places }()
-			ctx, cancel := context.WithTimeout(ctx, m.patience())
-			defer cancel()
-			if err := p.send(ctx, from, &pastNotice{Kind: noticePast, Number: m.Number, Answer: true, Data: p.answer(ctx, from, &m)}); err != nil {
-				p.d.log.Debug("answer about decisions", "peer", int(from), "error", err)
-			}
-		})
-	default:
-	}
-	return true
 }
 
 // answer is what this node has of what is asked.
