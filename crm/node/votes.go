@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/crm/controller"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
+	"github.com/quorate/quorate/crm/timing"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/membership/quorum"
 )
@@ -366,10 +367,10 @@ func (v *votes) due(id membership.RaftID) *order {
 	}
 	if n.con.lastLeader != n.cfg.RaftID {
 		wait := n.fences.headStart(!p.Closed && p.Cause != membership.Stalled && v.trouble == "") // after a failure it has had its time
-		if wait == firstHeadStart {
+		if wait == timing.FirstHeadStart {
 			o.holds = o.at.Add(max(0, firstHold-n.mem.quorum))
 		}
-		o.at, o.longer, o.yields = o.at.Add(followerDelay), wait-followerDelay, p.State == membership.Lost && wait > followerDelay
+		o.at, o.longer, o.yields = o.at.Add(timing.LeastHeadStart), wait-timing.LeastHeadStart, p.State == membership.Lost && wait > timing.LeastHeadStart
 	}
 	return o
 }

@@ -131,7 +131,12 @@ func lossOf(st *command.State, node, leader string, now time.Time) ([]span, erro
 	if node == leader {
 		spans = append(spans, span{"election", electionBackstop, "it leads: another leader is elected, usually at once; at worst, when votes are lost, by raft's own time-out"})
 	}
-	spans = append(spans, fencingSpan(st, node))
+	fence := fencingSpan(st, node)
+	if node == leader && mayVote(st) == 2 && fence.time > 0 {
+		wait := headStart(st)
+		fence.time, fence.why = fence.time+wait, fmt.Sprintf("its head start of %v as the leader of two; then %s", wait, fence.why)
+	}
+	spans = append(spans, fence)
 	in, err := reasons.WhatIf(policy.Input{Document: command.PolicyDocument(st, leader), Now: now, Quorate: true}, "node "+node+" lost")
 	if err != nil {
 		return nil, err
@@ -148,6 +153,32 @@ func lossOf(st *command.State, node, leader string, now time.Time) ([]span, erro
 	return append(spans, span{"start", took, why}), nil
 }
 
+// mayVote counts the members that are not barred from voting.
+func mayVote(st *command.State) (count int) {
+	for i := range st.Members {
+		m := &st.Members[i]
+		if n := st.Document.Config.Node(m.Name); !m.Removed && (n == nil || !strings.EqualFold(n.Voter, "no")) {
+			count++
+		}
+	}
+	return count
+}
+
+// headStart is how long the leader of two voters is left alone at worst.
+func headStart(st *command.State) time.Duration {
+	devices := usableDevices(st, func(agent string) bool { return !command.ByDisk(agent) })
+	return timing.HeadStart(st, devices, func(string) bool { return true })
+}
+
+// usableDevices are the fence devices that are not stopped and whose agent is wanted.
+func usableDevices(st *command.State, wanted func(agent string) bool) []fencing.Device {
+	devices, _ := verify.FenceDevices(st.Document)
+	usable := verify.UsableFenceDevices(st.Document, time.Now())
+	return slices.DeleteFunc(devices, func(d fencing.Device) bool {
+		return !slices.ContainsFunc(usable, func(u verify.FenceDevice) bool { return u.ID == d.ID && wanted(u.Agent.Type) })
+	})
+}
+
 // fencingSpan is how long the devices for a node may take together.
 func fencingSpan(st *command.State, node string) span {
 	if n := st.Document.Config.Node(node); n != nil && n.Witness {
@@ -157,13 +188,7 @@ func fencingSpan(st *command.State, node string) span {
 	if ms, err := cib.ParseInterval(cib.EffectiveProperty(st.Document, "fencing-timeout")); err == nil && ms > 0 {
 		timeout = time.Duration(ms) * time.Millisecond
 	}
-	devices, _ := verify.FenceDevices(st.Document)
-	usable := verify.UsableFenceDevices(st.Document, time.Now())
-	devices = slices.DeleteFunc(devices, func(d fencing.Device) bool {
-		return !slices.ContainsFunc(usable, func(u verify.FenceDevice) bool {
-			return u.ID == d.ID && !slices.Contains(command.Unguarded(st, u.Agent.Type), node)
-		})
-	})
+	devices := usableDevices(st, func(agent string) bool { return !slices.Contains(command.Unguarded(st, agent), node) })
 	levels, _ := fencing.Plan(fencing.Subject{Target: node, Action: fencing.Reboot}, devices, verify.FenceTopology(st.Document))
 	out := span{what: "fencing"}
 	var parts []string

@@ -71,3 +71,20 @@ func TestCommit_TellsContradictions(t *testing.T) {
 		t.Errorf("what was known is told again: %s", errs)
 	}
 }
+
+// The leader of two is fenced after its head start, which follows from what the device has shown.
+func TestTimingReport_HeadStart(t *testing.T) {
+	t.Parallel()
+	st := fenced("", nil, fenceDevice("power", "pcmk_host_list", "alpha beta", "pcmk_reboot_timeout", "20s", "pcmk_status_timeout", "5s"))
+	st.Members = st.Members[:2]
+	for _, want := range []int64{8000, 3500} {
+		v, err := viewTiming(st, "alpha", time.Unix(0, 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if v.Nodes[0].Milliseconds != 38100+want || v.Nodes[1].Milliseconds != 28100 {
+			t.Errorf("%+v: want %d ms more for the leader alone", v.Nodes, want)
+		}
+		st.Fencing = []command.FencingRecord{{Target: "beta", Op: "reboot", Device: "power", OK: true, Started: 1000, Ended: 4000}}
+	}
+}
