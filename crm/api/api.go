@@ -414,6 +414,9 @@ type Health struct {
 	Authority        bool      `json:"authority"`         // the node has the CA key: it issues certificates and answers joiners
 	DiskFree         uint64    `json:"disk_free"`         // bytes, where the state lies
 	DiskSize         uint64    `json:"disk_size"`
+
+	// Goroutines is how many the node process has. A number that only grows is a leak.
+	Goroutines int `json:"goroutines,omitempty"`
 }
 
 // Peer is another member as this node sees it.

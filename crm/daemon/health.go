@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -24,7 +25,7 @@ const caNotice = 180 * 24 * time.Hour
 
 // health fills in what the node says of its keys, its disk and the clocks, and warns of what is wrong with them.
 func (d *instance) health(out *api.Local, alerts []cib.Alert, now time.Time) {
-	h := &api.Health{}
+	h := &api.Health{Goroutines: runtime.NumGoroutine()}
 	var problem string
 	h.CertificateEnds, h.CertificateRenew, problem, h.Authority = d.authority.validity()
 	warn := func(format string, args ...any) { out.Warnings = append(out.Warnings, fmt.Sprintf(format, args...)) }

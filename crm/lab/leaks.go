@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -29,12 +30,13 @@ const (
 type holding struct {
 	memory      float64 // resident and its own (RssAnon in proc(5)), in megabytes
 	descriptors int
+	goroutines  int       // of the node process
 	daemons     int       // its own processes
 	strays      []process // those that are neither the machine's, nor the daemon, nor a resource; children that were not waited for
 }
 
 // holding looks at a machine once.
-func (m *machine) holding() (u holding, err error) {
+func (m *machine) holding(ctx context.Context) (u holding, err error) {
 	h, err := m.powered()
 	if err != nil {
 		return u, err
@@ -55,7 +57,12 @@ func (m *machine) holding() (u holding, err error) {
 	if u.daemons == 0 {
 		return u, fmt.Errorf("no daemon runs on %s", m.name)
 	}
-	return u, nil
+	l, err := m.local(ctx)
+	m.client.CloseIdle()
+	if err == nil && l.Health != nil {
+		u.goroutines = l.Health.Goroutines
+	}
+	return u, err
 }
 
 // zombies are the children of a process that have ended and that it has not waited for.
@@ -82,7 +89,7 @@ func (u holding) lasting(next holding) holding {
 	gone := func(p process) bool {
 		return !slices.ContainsFunc(next.strays, func(q process) bool { return q.pid == p.pid })
 	}
-	return holding{min(u.memory, next.memory), min(u.descriptors, next.descriptors), min(u.daemons, next.daemons), slices.DeleteFunc(u.strays, gone)}
+	return holding{min(u.memory, next.memory), min(u.descriptors, next.descriptors), min(u.goroutines, next.goroutines), min(u.daemons, next.daemons), slices.DeleteFunc(u.strays, gone)}
 }
 
 // beyond says what is held that was not before.
@@ -94,6 +101,8 @@ func (u holding) beyond(base holding) error {
 		return fmt.Errorf("the daemon has %d processes, and had %d", u.daemons, base.daemons)
 	case float64(u.descriptors) > float64(base.descriptors)*(1+leakShare):
 		return fmt.Errorf("the daemon has %d descriptors, and had %d", u.descriptors, base.descriptors)
+	case float64(u.goroutines) > float64(base.goroutines)*(1+leakShare):
+		return fmt.Errorf("the node process has %d goroutines, and had %d", u.goroutines, base.goroutines)
 	case u.memory > base.memory*(1+leakShare)+workMemory:
 		return fmt.Errorf("the daemon has %.1f MB of memory, and had %.1f", u.memory, base.memory)
 	}
@@ -103,7 +112,7 @@ func (u holding) beyond(base holding) error {
 // look takes one more look at all machines; held is what lasts, by machine.
 func (t *trial) look(held []holding) error {
 	for i, m := range t.nodes {
-		u, err := m.holding()
+		u, err := m.holding(t.ctx)
 		if err != nil {
 			return err
 		}
@@ -121,7 +130,7 @@ func (t *trial) baseHolding() (base holding, err error) {
 		}
 	}
 	for _, u := range held {
-		base = holding{memory: max(base.memory, u.memory), descriptors: max(base.descriptors, u.descriptors), daemons: max(base.daemons, u.daemons)}
+		base = holding{memory: max(base.memory, u.memory), descriptors: max(base.descriptors, u.descriptors), goroutines: max(base.goroutines, u.goroutines), daemons: max(base.daemons, u.daemons)}
 	}
 	return base, nil
 }
@@ -146,6 +155,7 @@ func (t *trial) noLeaks(base holding) error {
 	for _, u := range held {
 		t.figure("memory kept", u.memory-base.memory, "MB")
 		t.figure("descriptors kept", float64(u.descriptors-base.descriptors), "")
+		t.figure("goroutines kept", float64(u.goroutines-base.goroutines), "")
 	}
 	return nil
 }

@@ -13,18 +13,19 @@ import (
 
 func TestHolding_Beyond(t *testing.T) {
 	t.Parallel()
-	base := holding{10, 40, 2, nil}
+	base := holding{10, 40, 60, 2, nil}
 	agent := func(pid int) []process { return []process{{pid, []string{"agent", "monitor"}}} }
 	for _, tc := range []struct {
 		name          string
 		first, second holding
 		want          string
 	}{
-		{"another agent runs at each look", holding{12, 50, 2, agent(7)}, holding{12, 44, 2, agent(8)}, "<nil>"},
-		{"an agent stays", holding{10, 40, 2, agent(7)}, holding{10, 40, 2, agent(7)}, `"agent monitor" is left`},
-		{"descriptors", holding{10, 50, 2, nil}, holding{10, 45, 2, nil}, "45 descriptors"},
-		{"a former node process", holding{10, 40, 3, nil}, holding{10, 40, 3, nil}, "3 processes"},
-		{"memory", holding{90, 40, 2, nil}, holding{80, 40, 2, nil}, "80.0 MB"},
+		{"another agent runs at each look", holding{12, 50, 60, 2, agent(7)}, holding{12, 44, 60, 2, agent(8)}, "<nil>"},
+		{"an agent stays", holding{10, 40, 60, 2, agent(7)}, holding{10, 40, 60, 2, agent(7)}, `"agent monitor" is left`},
+		{"descriptors", holding{10, 50, 60, 2, nil}, holding{10, 45, 60, 2, nil}, "45 descriptors"},
+		{"a former node process", holding{10, 40, 60, 3, nil}, holding{10, 40, 60, 3, nil}, "3 processes"},
+		{"goroutines", holding{10, 40, 80, 2, nil}, holding{10, 40, 67, 2, nil}, "67 goroutines"},
+		{"memory", holding{90, 40, 60, 2, nil}, holding{80, 40, 60, 2, nil}, "80.0 MB"},
 	} {
 		if got := fmt.Sprint(holding{}.lasting(tc.first).lasting(tc.second).beyond(base)); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: beyond() = %s, want %s", tc.name, got, tc.want)
