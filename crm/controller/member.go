@@ -40,8 +40,10 @@ type Member struct {
 	calls     int64
 
 	lastLeader time.Duration // when a leader was heard last (monotonic)
+	held       time.Duration // see Hold
 	alone      bool          // without quorum for the quorum timeout: looking after itself
-	soloNext   time.Duration // next decision of a node alone
+	soloLast   time.Duration // last decision of a node alone
+	soloNext   time.Duration // and the next one
 	soloNumber int
 	soloRuns   map[command.ActionID]command.Pending
 	fences     map[command.ActionID]command.Pending // that this node decided on by itself, without a result
@@ -58,12 +60,15 @@ func NewMember(cfg MemberConfig, now time.Duration) *Member {
 	return &Member{cfg: cfg, taken: map[command.ActionID]bool{}, soloRuns: map[command.ActionID]command.Pending{}, fences: map[command.ActionID]command.Pending{}, lastLeader: now}
 }
 
-// Settles tells that this node is about to settle who goes on, by fencing the other one of two: what runs here goes on meanwhile.
-func (m *Member) Settles(now time.Duration) {
+// Hold lets what runs here go on beyond the quorum timeout, while this node settles who goes on by fencing the other one of two.
+func (m *Member) Hold(until time.Duration) {
 	if !m.alone {
-		m.lastLeader = now
+		m.held = until
 	}
 }
+
+// aloneAt is when this node begins to look after itself.
+func (m *Member) aloneAt() time.Duration { return max(m.lastLeader+m.cfg.QuorumTimeout, m.held) }
 
 // LeaderHeard tells that a leader with quorum was heard at now.
 func (m *Member) LeaderHeard(now time.Duration) {
@@ -258,6 +263,9 @@ func (m *Member) Finished(id command.ActionID, r command.Result) {
 	r.ID, r.Node, r.Incarnation, r.CallID = id, m.cfg.Node, m.cfg.Incarnation, m.calls
 	if p, solo := m.soloRuns[id]; solo {
 		delete(m.soloRuns, id)
+		if r.RC == 0 && r.Status == 0 && (p.Task == "stop" || p.Task == "demote") {
+			m.soloNext = m.soloLast + soloSoon
+		}
 		r.Local = &p
 	}
 	if p, own := m.fences[id]; own {
@@ -418,8 +426,8 @@ func (m *Member) Do() []command.Pending {
 	return out
 }
 
-// soloInterval is how often a node alone looks again.
-const soloInterval = time.Second
+// soloInterval is how often a node alone looks again; after a stop or demote, for which the next one may wait, it is soloSoon.
+const soloInterval, soloSoon = time.Second, 100 * time.Millisecond
 
 // Tick lets a node without quorum look after itself: it asks the policy with quorum false
 // about the newest document that it has and does the stops and demotes on itself. free says that a question can be
@@ -428,7 +436,7 @@ func (m *Member) Tick(now time.Duration, wall time.Time, free bool) {
 	if m.state == nil || m.state.ClusterID == "" || m.cfg.QuorumTimeout <= 0 {
 		return
 	}
-	if now < m.lastLeader+m.cfg.QuorumTimeout {
+	if now < m.aloneAt() {
 		return
 	}
 	if !m.alone {
@@ -438,7 +446,7 @@ func (m *Member) Tick(now time.Duration, wall time.Time, free bool) {
 	if !free || m.asked != nil || now < m.soloNext || len(m.soloRuns) > 0 {
 		return
 	}
-	m.soloNext, m.quiet = now+soloInterval, false
+	m.soloLast, m.soloNext, m.quiet = now, now+soloInterval, false
 	m.calls = max(m.calls, m.newestCall())
 	m.asked = &Question{State: m.onlyOwn(m.withOutbox()), Now: wall}
 	m.question = m.asked
@@ -462,7 +470,7 @@ func (m *Member) Deadline() time.Duration {
 		}
 		return m.soloNext
 	}
-	return m.lastLeader + m.cfg.QuorumTimeout
+	return m.aloneAt()
 }
 
 // Decided takes the answer to the question of a node alone. Results that came since do not matter: to stop what runs here

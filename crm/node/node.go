@@ -425,9 +425,8 @@ func (n *Node) work() {
 	heard := n.leaderHeard()
 	if heard {
 		n.member.LeaderHeard(time.Duration(n.now))
-	} else if n.votes.settles() {
-		n.member.Settles(time.Duration(n.now))
 	}
+	n.member.Hold(time.Duration(n.votes.holdServices(heard)))
 	// Raft may know a leader over its streams that membership does not hear: the others are about to fence this
 	// node then, so it begins nothing for them.
 	n.member.Applied(n.con.state, n.con.fresh && heard)

@@ -10,11 +10,46 @@ import (
 	"github.com/quorate/quorate/crm/timing"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"
+	"github.com/quorate/quorate/membership"
+	"github.com/quorate/quorate/membership/quorum"
 )
 
-// firstHold is when a node that waits out timing.FirstHeadStart begins to stop its services unless it has won by then, so that a node
-// without quorum runs nothing 15 s after the cut.
-const firstHold = 11 * time.Second
+const (
+	// longestHold is when, after the dead time, one of two voters begins to stop its services unless its fencing is under way in the usual
+	// time or has succeeded. So by default a node without quorum runs nothing 15 s after the cut.
+	longestHold = 11 * time.Second
+	// reunion is the time for an election when the other one is back before its fencing has ended.
+	reunion = time.Second
+)
+
+// hold says how long the services of one of two voters outlast the quorum timeout.
+type hold struct {
+	contact membership.Instant // of the other one's last message while there was a leader
+	until   membership.Instant
+}
+
+// holdServices returns until when the services run on without a leader, as things are now.
+func (v *votes) holdServices(leaderHeard bool) membership.Instant {
+	n, h := v.n, &v.hold
+	limit := h.contact.Add(n.mem.timing.Dead + longestHold)
+	switch {
+	case leaderHeard:
+		h.until = 0
+		if at := slices.Index(v.conf.Voters, n.cfg.RaftID); at >= 0 && len(v.conf.Voters) == 2 {
+			h.contact = n.mem.part.said[v.conf.Voters[1-at]]
+		}
+	case v.settles():
+		if h.until = n.now.Add(n.mem.quorum); v.order.untried {
+			h.until = min(h.until, limit)
+		}
+	case v.decision.Reason == quorum.Survivor, v.taking, len(v.conf.Voters) != 2: // it has won, and is about to lead
+	case v.majority():
+		h.until = min(h.until, max(limit, n.now.Add(reunion)))
+	default:
+		h.until = min(h.until, limit)
+	}
+	return h.until
+}
 
 // headStart is how long the one of two voters that did not lead waits before it fences the other, which may be fencing as well (racing).
 func (f *fencer) headStart(racing bool) time.Duration {
@@ -59,6 +94,6 @@ func (v *votes) toldOff(r *agents.Result) {
 		return
 	}
 	if o.looks = slices.DeleteFunc(o.looks, func(id string) bool { return id == r.ID }); len(o.looks) == 0 {
-		o.at, o.holds = min(o.at, v.n.now), 0
+		o.at, o.untried = min(o.at, v.n.now), false
 	}
 }

@@ -33,6 +33,7 @@ type votes struct {
 	lookPause time.Duration
 	fenced    map[membership.RaftID]proof
 	order     *order
+	hold      hold
 	retryAt   membership.Instant // for the next order after one that failed
 	trouble   string             // why the last order came to nothing
 	taking    bool               // the replica is becoming the only voter
@@ -52,7 +53,7 @@ type order struct {
 	at      membership.Instant     // when it is to begin
 	longer  time.Duration          // by which at is put off when it has come, unless the target is off
 	looks   []string               // runs that ask whether it is
-	holds   membership.Instant     // from when on the quorum timeout runs all the same; 0 = not before the fencing has failed
+	untried bool                   // it waits out timing.FirstHeadStart
 	yields  bool                   // it waits for nothing but a head start that may outlast the quorum timeout
 	asked   *controller.Question   // what the policy says to it; nil = not asked yet
 	pending *command.Pending       // set once it has begun
@@ -286,8 +287,7 @@ func (v *votes) yields() bool { return v.taking || v.n.StorageSilent() >= slowSa
 // settles reports whether this node fences the other one of two, and that has not failed yet. Its services run on meanwhile: the other
 // one starts them only when it has fenced this node, and devices may take longer than quorum-timeout.
 func (v *votes) settles() bool {
-	return v.order != nil && (v.order.pending != nil || v.order.yields) && v.trouble == "" && v.wants(v.order.target) &&
-		(v.order.holds == 0 || v.n.now < v.order.holds)
+	return v.order != nil && (v.order.pending != nil || v.order.yields) && v.trouble == "" && v.wants(v.order.target)
 }
 
 // oneOfTwo reports whether a member is one of two voters.
@@ -367,9 +367,7 @@ func (v *votes) due(id membership.RaftID) *order {
 	}
 	if n.con.lastLeader != n.cfg.RaftID {
 		wait := n.fences.headStart(!p.Closed && p.Cause != membership.Stalled && v.trouble == "") // after a failure it has had its time
-		if wait == timing.FirstHeadStart {
-			o.holds = o.at.Add(max(0, firstHold-n.mem.quorum))
-		}
+		o.untried = wait == timing.FirstHeadStart
 		o.at, o.longer, o.yields = o.at.Add(timing.LeastHeadStart), wait-timing.LeastHeadStart, p.State == membership.Lost && wait > timing.LeastHeadStart
 	}
 	return o

@@ -79,3 +79,19 @@ func TestTwoNodes_NoRaceWithTheDead(t *testing.T) {
 	}}
 	fail(t, simulate(t, cfg), cfg)
 }
+
+// A fencing that comes to nothing gives the services no new quorum timeout, and the head start counts from the last message of the log.
+func TestTwoNodes_ServicesStopInTime(t *testing.T) {
+	for _, cut := range []time.Duration{5 * time.Second, 30 * time.Second} {
+		scripted(t, func(w *world) {
+			leader, other := w.pair()
+			w.power.refuse = true
+			leader.setApart(false, true)
+			w.run(w.now + 5*time.Second)
+			w.cutFor(cut, both(leader, other))
+			w.run(w.now + 30*time.Second) // I8 judges
+			w.power.refuse = false
+			leader.setApart(false, false)
+		})
+	}
+}
