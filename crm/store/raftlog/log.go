@@ -93,6 +93,7 @@ type view struct {
 	cache  []*raftpb.Entry
 	sums   []uint32 // crc of the record of each cached entry
 	bytes  int      // data in cache
+	pinned int      // data that was dropped, and that the array of cache may still hold
 }
 
 func (v *view) cacheFirst() uint64 { return v.last + 1 - uint64(len(v.cache)) }
@@ -390,8 +391,18 @@ func (v *view) push(e *raftpb.Entry, sum uint32, limit int) {
 	v.sums = append(v.sums, sum)
 	v.bytes += len(e.GetData()) + entryHeader
 	for v.bytes > limit && len(v.cache) > 1 {
-		v.bytes -= len(v.cache[0].GetData()) + entryHeader
-		v.cache, v.sums = v.cache[1:], v.sums[1:]
+		v.uncache(1)
+	}
+}
+
+// uncache drops the oldest entries of the cache. Older views still read their places, so only a new array lets go of their memory.
+func (v *view) uncache(count int) {
+	for _, e := range v.cache[:count] {
+		size := len(e.GetData()) + entryHeader
+		v.bytes, v.pinned = v.bytes-size, v.pinned+size
+	}
+	if v.cache, v.sums = v.cache[count:], v.sums[count:]; v.pinned > v.bytes/8 {
+		v.cache, v.pinned = append([]*raftpb.Entry(nil), v.cache...), 0
 	}
 }
 
@@ -592,11 +603,7 @@ func (v *view) after(s replica.Save) (*view, error) {
 		}
 		t := n.termOf(s.CompactTo)
 		if keep := n.last - s.CompactTo; uint64(len(n.cache)) > keep {
-			drop := len(n.cache) - int(keep)
-			for _, e := range n.cache[:drop] {
-				n.bytes -= len(e.GetData()) + entryHeader
-			}
-			n.cache, n.sums = n.cache[drop:], n.sums[drop:]
+			n.uncache(len(n.cache) - int(keep))
 		}
 		for len(n.runs) > 1 && n.runs[1].from <= s.CompactTo+1 {
 			n.runs = n.runs[1:]
