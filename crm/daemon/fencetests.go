@@ -42,7 +42,7 @@ func (d *instance) testFencing(ctx context.Context) {
 	}
 }
 
-// askDevices makes one test. It is not whole when it gave way to a fencing, or to another leader.
+// askDevices makes one test. It is not whole when it gave way to a fencing or to another leader, or when nodes came or went.
 func (d *instance) askDevices(ctx context.Context, s *command.State) (whole bool, failure error) {
 	var gaveWay atomic.Bool
 	check := fencecheck.Run(s, nil, func(device, node string) fencecheck.Answer {
@@ -53,7 +53,9 @@ func (d *instance) askDevices(ctx context.Context, s *command.State) (whole bool
 		reply, err := d.hands.run(ctx, api.RunRequest{Resource: device, Operation: "monitor", Node: node}, "cluster")
 		return fencecheck.Answer{Node: node, OK: err == nil && reply.Complete && reply.RC == 0}
 	})
-	return !gaveWay.Load(), check.Err()
+	// A node that dies is no fault of a device.
+	now, err := d.loop.State(ctx, true)
+	return err == nil && !gaveWay.Load() && fencecheck.Conclusive(s, now), check.Err()
 }
 
 // recordFenceTest tells the cluster. What it does not take is still due at the next look.

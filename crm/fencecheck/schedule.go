@@ -78,3 +78,10 @@ func Forget(doc *cib.Document) (list []command.Attribute) {
 	}
 	return list
 }
+
+// Conclusive reports whether the same processes were members at the beginning of a test and at its end.
+func Conclusive(before, after *command.State) bool {
+	return slices.EqualFunc(before.Members, after.Members, func(a, b command.Member) bool {
+		return a.Online == b.Online && a.Incarnation == b.Incarnation
+	})
+}

@@ -43,3 +43,12 @@ func TestSchedule(t *testing.T) {
 	apply(Forget(doc))
 	want(0, true, "")
 }
+
+func TestConclusive(t *testing.T) {
+	with := func(online bool, incarnation uint64) *command.State {
+		return &command.State{Members: []command.Member{{Name: "alpha", Online: online, Incarnation: incarnation}}}
+	}
+	if !Conclusive(with(true, 1), with(true, 1)) || Conclusive(with(true, 1), with(false, 1)) || Conclusive(with(true, 1), with(true, 2)) {
+		t.Error("a test counts unless a node was lost or restarted during it")
+	}
+}
