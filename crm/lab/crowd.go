@@ -48,6 +48,8 @@ func crowds(r *report, b *bench) {
 		err = large.idle(r, b, fmt.Sprint(crowdWorkers))
 	}
 	if err == nil {
+		r.take(b, r.add(fmt.Sprintf("heap of a member without a vote there, with its own state of %d resources", crowdResources), "MB", 40, 0), 1,
+			func(int) (float64, error) { return large.heapOfOne() })
 		r.take(b, r.add(fmt.Sprintf("one of %d nodes lost with its part of %d resources: decided and dispatched", crowdVoters+crowdWorkers, crowdResources), "s", 0.3, 0.3), r.few,
 			func(i int) (float64, error) { return large.lose(crowdVoters + 10 + i) })
 	}
@@ -441,6 +443,25 @@ func (c *crowd) idle(r *report, b *bench, workers string) error {
 	r.take(b, r.add("idle member without a vote among "+workers+", without system calls", "% of a core", 0.5, 0), 1, func(int) (float64, error) { return worker, c.err })
 	r.take(b, r.add("busiest idle voter there", "% of a core", 5, 0), 1, func(int) (float64, error) { return voter, c.err })
 	return c.err
+}
+
+// heapOfOne is the memory in use of one node in megabytes: its share of all, and a state of its own, since here they share most of that.
+func (c *crowd) heapOfOne() (float64, error) {
+	inUse := func() float64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.GC() // empties the pools
+		runtime.ReadMemStats(&m)
+		return float64(m.HeapAlloc) / (1 << 20)
+	}
+	all := inUse()
+	data, err := c.nodes[len(c.nodes)-1].n.State().Encode()
+	if err != nil {
+		return 0, err
+	}
+	own, err := command.DecodeState(data)
+	defer runtime.KeepAlive(own)
+	return inUse() - all + all/float64(len(c.nodes)), err
 }
 
 // lose ends a node, and gives the time from when the leader calls it lost until all that ran there was handed to agents elsewhere.

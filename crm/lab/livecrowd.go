@@ -61,9 +61,16 @@ func (size crowdSize) measure(r *report, b *bench) {
 		return ours, err
 	}
 	time.Sleep(10 * time.Second) // until what follows from the starts has ended
-	memory := func(m *machine) (float64, error) { return footprint(c.daemons.processes(m.name)) }
+	memory := func(m *machine) (float64, error) {
+		own, files, err := footprint(c.daemons.processes(m.name))
+		return own + files, err
+	}
 	if size.resources > size.nodes { // their monitors are no idling
 		take(fmt.Sprintf("memory of a member without a vote, %d resources", size.resources), "MB", 40, workers, memory)
+		take("the same without mapped files (program and log)", "MB", 0, workers, func(m *machine) (float64, error) {
+			own, _, err := footprint(c.daemons.processes(m.name))
+			return own, err
+		})
 		return
 	}
 	take("idle voter", "% of a core", 5, voters, idle)
@@ -143,15 +150,14 @@ func (c *liveCrowd) lose(m *machine) (float64, error) {
 
 // footprint is the memory in megabytes that processes of one program take on a machine: what each has of its own (RssAnon in proc(5)),
 // and the mapped files of the one that has most of them, since they share the program's pages.
-func footprint(pids []int) (float64, error) {
-	var own, files float64
+func footprint(pids []int) (own, files float64, err error) {
 	for _, pid := range pids {
 		anon, err1 := megabytes(pid, "RssAnon")
 		file, err2 := megabytes(pid, "RssFile")
 		if err := errors.Join(err1, err2); err != nil {
-			return 0, err
+			return 0, 0, err
 		}
 		own, files = own+anon, max(files, file)
 	}
-	return own + files, nil
+	return own, files, nil
 }

@@ -29,7 +29,8 @@ var memberCases = []labCase{
 	{name: "rolling-restart", help: "all machines are stopped in order and started again, one after the other", run: rollingRestart, timed: true, long: true, least: 3},
 	{name: "replace-member", help: "a machine is removed and joins anew while another one is cut off and links lose packets", run: replaceMember, long: true, least: 5},
 	{name: "new-keys", help: "all nodes get new keys and a new authority while links lose 5 % of their packets; then one of them is stopped and comes back", run: newKeys, timed: true, long: true, least: 3},
-	{name: "maintenance", help: "a resource dies and a machine loses power while nothing is managed", run: maintenance, long: true, least: 3},
+	{name: "maintenance", help: "a resource dies, daemons are killed and a machine loses power while nothing is managed", run: func(t *trial) error { return t.maintenance(false) }, long: true, least: 3},
+	{name: "maintenance-leader", help: "the same on the machine that leads", run: func(t *trial) error { return t.maintenance(true) }, long: true, least: 3},
 }
 
 // leave has a machine leave in order and waits until its daemon has ended.
@@ -454,12 +455,12 @@ func replaceMember(t *trial) error {
 }
 
 // maintenance wants nothing started or stopped while nothing is managed, and all up afterwards.
-func maintenance(t *trial) error {
-	l, err := t.leader(t.ctx)
+func (t *trial) maintenance(leads bool) error {
+	l, others, err := t.victim(!leads)
 	if err != nil {
 		return err
 	}
-	m, resources, err := t.victim(false)
+	m, resources, err := t.victim(leads)
 	if err != nil {
 		return err
 	}
@@ -476,16 +477,31 @@ func maintenance(t *trial) error {
 	if err := t.sleep(3 * time.Second); err != nil {
 		return err
 	}
-	if err := t.signal(m, syscall.SIGKILL, true, "SIGKILL of the node process"); err != nil {
+	// A stop that would hang is wanted, and must not be tried.
+	if err := t.behave(l, others[0], stopsNever); err != nil {
 		return err
 	}
-	if err := t.sleep(3 * time.Second); err != nil {
+	if _, err := t.crm(l, "node", "standby", l.name); err != nil {
 		return err
 	}
-	if err := t.powerCut(m); err != nil {
+	for _, onlyNode := range []bool{true, false} {
+		if err := errors.Join(t.signal(m, syscall.SIGKILL, onlyNode, "SIGKILL of the daemon"), t.sleep(3*time.Second)); err != nil {
+			return err
+		}
+	}
+	if _, err := t.crm(l, "node", "online", l.name); err != nil {
 		return err
 	}
-	if err := t.sleep(2*t.profile.dead + 3*time.Second); err != nil {
+	if err := t.behave(l, others[0], ""); err != nil {
+		return err
+	}
+	if leads { // another one may lead by now
+		if m, err = t.leader(t.ctx); err != nil {
+			return err
+		}
+		l = t.nodes[(slices.Index(t.nodes, m)+1)%len(t.nodes)]
+	}
+	if err := errors.Join(t.powerCut(m), t.sleep(2*t.profile.dead+3*time.Second)); err != nil {
 		return err
 	}
 	records, err := t.since(at)
