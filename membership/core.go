@@ -41,7 +41,6 @@ type storedRow struct {
 
 type linkState struct {
 	link link.Link
-	seq  uint64 // last sent
 	// The newest heartbeat received: its "sent" field and the instant, for the echo.
 	echo   uint64
 	echoAt Instant
@@ -128,6 +127,7 @@ type Core struct {
 
 	nextBeat, lastBeat Instant
 	beaten             bool
+	seq                uint64        // of the last heartbeats; one count for all, since a peer that is dropped and taken up again remembers its last
 	pace               time.Duration // time between heartbeats now
 	paceUntil          Instant       // pace is kept until then
 	rotate             int           // where the next heartbeat begins with others' rows
@@ -216,7 +216,7 @@ func (c *Core) adopt(cfg Config) {
 		use := m.Links & self.Links
 		for l := LinkID(0); l < MaxLinks; l++ {
 			if use.Has(l) && !p.use.Has(l) {
-				p.links[l] = linkState{link: link.New(p.cfg, c.now), seq: p.links[l].seq}
+				p.links[l] = linkState{link: link.New(p.cfg, c.now)}
 			}
 		}
 		p.use, p.used = use, use.IDs()

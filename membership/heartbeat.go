@@ -41,7 +41,7 @@ const maxAge = time.Minute
 //
 //	byte version (1), byte flags
 //	8 bytes incarnation, big endian, not 0
-//	u sequence, counted per peer and link from 1
+//	u sequence, above 0 and one more with each heartbeat on a link
 //	u sent: microseconds on the sender's clock
 //	when flagEcho: u echo: the newest "sent" that came from the receiver over this link;
 //	               u held: microseconds from its arrival to this sending

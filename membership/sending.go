@@ -41,6 +41,8 @@ func (c *Core) beat() {
 	if c.local.Stalled {
 		h.flags |= flagStalled
 	}
+	c.seq++
+	h.seq = c.seq
 	var rows []byte
 	var few []Heard
 	if c.cfg.Star && c.votes {
@@ -64,8 +66,6 @@ func (c *Core) beat() {
 		}
 		for _, l := range p.used {
 			ls := &p.links[l]
-			ls.seq++
-			h.seq = ls.seq
 			flags := h.flags
 			if ls.echoOK {
 				h.flags |= flagEcho

@@ -150,3 +150,23 @@ func TestStar_StreamsStay(t *testing.T) {
 		t.Errorf("node 5 = %+v, %v, want its stream", p, ok)
 	}
 }
+
+// A node that has no vote for a moment drops the workers. One that did not learn of that moment goes on hearing it.
+func TestStar_VoteLostAndBack(t *testing.T) {
+	t.Parallel()
+	w := newWorldOf(t, 1, 3, 4, 1, DefaultTiming)
+	w.run(20 * time.Second)
+	nd := w.node(3)
+	for _, votes := range []bool{false, true} {
+		cfg := nd.core.cfg
+		cfg.Members = slices.Clone(cfg.Members)
+		cfg.Members[2].Voter = votes
+		w.input(nd, func() {
+			if err := nd.core.SetConfig(cfg, w.local(nd)); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+	w.run(5 * time.Second)
+	w.wantAll(Reachable)
+}

@@ -26,6 +26,9 @@ func (c *Core) View() View {
 	return v
 }
 
+// Streams reports whether a stream is open to a member with which this node exchanges no heartbeats: that is all that it knows of it.
+func (c *Core) Streams(id NodeID) bool { return c.peer(id) == nil && c.open[id] != 0 }
+
 // State returns what is known of a peer; Unknown when it is no member.
 func (c *Core) State(id NodeID) State {
 	if p := c.peer(id); p != nil {
