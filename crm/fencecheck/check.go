@@ -56,6 +56,7 @@ type Node struct {
 func Run(st *command.State, networks []netip.Prefix, ask func(device, node string) Answer) Result {
 	check := Result{Schedule: ScheduleOf(st.Document)}
 	var online []string
+	offline := 0
 	witness := map[string]bool{}
 	for i := range st.Document.Config.Nodes {
 		witness[st.Document.Config.Nodes[i].Name] = st.Document.Config.Nodes[i].Witness
@@ -63,6 +64,8 @@ func Run(st *command.State, networks []netip.Prefix, ask func(device, node strin
 	for i := range st.Members {
 		if m := &st.Members[i]; m.Online && !m.Removed && !witness[m.Name] {
 			online = append(online, m.Name)
+		} else if !m.Removed && !witness[m.Name] {
+			offline++
 		}
 	}
 	devices, params := verify.FenceDevices(st.Document)
@@ -96,8 +99,9 @@ func Run(st *command.State, networks []netip.Prefix, ask func(device, node strin
 		}
 		n := Node{Node: m.Name, Watchdog: command.WatchdogWait(st, m.Name)}
 		var reached []fencing.Device
+		last := len(online) == 1 && offline > 0 // those who would fence it cannot be asked now
 		for j := range devices {
-			if slices.ContainsFunc(check.Devices[j].Answers, func(a Answer) bool { return a.OK && a.Node != m.Name }) {
+			if slices.ContainsFunc(check.Devices[j].Answers, func(a Answer) bool { return a.OK && (a.Node != m.Name || last) }) {
 				reached = append(reached, devices[j])
 			}
 		}
