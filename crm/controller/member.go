@@ -196,7 +196,7 @@ func (m *Member) settled(r *command.Result, asked map[command.ActionID]bool) boo
 		return true
 	}
 	if r.Local != nil && r.Local.Task == "stonith" {
-		return m.state.HasFencing(m.cfg.Node, r.ID)
+		return m.state.HasFencing(m.cfg.Node, r.ID) || m.state.Member(r.Local.Target) == nil // nothing is recorded of a removed node
 	}
 	if r.Local != nil {
 		return m.recorded(r.Local.Resource, r.CallID)

@@ -63,6 +63,9 @@ type members struct {
 // fenced because it was lost before: as long as machines take that lost power together.
 const graceUnheard = 20 * time.Second
 
+// graceNewPeer is that for a member without a vote when this node has just got one: its heartbeats come only once the log has told it so.
+const graceNewPeer = 5 * time.Second
+
 func (m *members) init(n *Node) error {
 	m.n, m.began, m.levels = n, n.now, map[membership.NodeID]uint32{}
 	m.timing, m.part = membership.DefaultTiming, newPart()
@@ -395,7 +398,7 @@ func (m *members) look() []controller.NodeView {
 	for i := range v.Members {
 		p := &v.Members[i]
 		lost := p.State == membership.Lost || p.State == membership.Cut && p.Cause == membership.Stalled || slices.Contains(v.Isolate, p.Node) ||
-			p.State == membership.Unknown && m.n.now >= m.began.Add(graceUnheard)
+			p.State == membership.Unknown && m.n.now >= max(m.began.Add(graceUnheard), p.Since.Add(graceNewPeer))
 		// A process joins only after raft has its node for a member, and has heard it: the document must not show that it is there before
 		// its log shows that it was not (see votes.seenAll).
 		raft := m.raftID(p.Node)

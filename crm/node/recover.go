@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/membership/quorum"
 )
@@ -23,19 +24,15 @@ func (n *Node) Waits() string {
 	if n.stalled() {
 		return fmt.Sprintf("the storage of this node has not answered for %v: it takes no part until it does", n.StorageSilent().Round(time.Second))
 	}
-	if older, silent := n.con.rep.Missing(); older {
-		var names []string
-		for _, id := range silent {
-			names = append(names, n.nameOf(id))
+	if older, _ := n.con.rep.Missing(); older {
+		if names := v.absent(); len(names) > 0 {
+			return fmt.Sprintf("what is stored here is an older copy of this node, and it may lack changes that the others have: it takes no part in votes until it has heard of %s; when you have seen for yourself that what is away is off, for good: crm cluster recover %[1]s",
+				strings.Join(names, " "))
 		}
-		if len(names) == 0 {
-			return "what is stored here is an older copy of this node: it takes no part in votes until it has caught up with a leader"
-		}
-		return fmt.Sprintf("what is stored here is an older copy of this node, and it may lack changes that the others have: it takes no part in votes until it has heard of %s; when you have seen for yourself that what is away is off, for good: crm cluster recover %[1]s",
-			strings.Join(names, " "))
+		return "what is stored here is an older copy of this node: it takes no part in votes until it has caught up with a leader"
 	}
 	if d.Reason == quorum.Majority {
-		return "there is a majority of the voters, and no leader yet"
+		return "there is a majority of the voters, and no leader yet; if that lasts, \"crm status\" on the voters says what they wait for"
 	}
 	if v.taking || d.Reason == quorum.Survivor && len(v.conf.Voters) == 2 {
 		return "this node is taking over as the only voter"
@@ -49,12 +46,12 @@ func (n *Node) Waits() string {
 		return fmt.Sprintf("waiting for %s (the voters were being changed, and this node does not know whether they were: the others may have gone on without it); %s", away, advice)
 	case d.Reason == quorum.Waiting:
 		return fmt.Sprintf("waiting for %s (wait-for-all: this node has not been together with it since it started, so its state may be old); %s", away, advice)
+	case d.Reason == quorum.Split && v.trouble != "":
+		return fmt.Sprintf("waiting for fencing of %s, which failed and is tried again: %s; %s", away, v.trouble, advice)
 	case d.Reason == quorum.Split && v.order != nil && v.order.pending != nil:
 		return fmt.Sprintf("waiting for fencing of %s (%s)", away, v.order.pending.FenceOp)
 	case d.Reason == quorum.Split && v.order != nil:
 		return fmt.Sprintf("waiting to fence %s, in %v", away, v.order.at.Sub(n.now).Round(time.Second))
-	case d.Reason == quorum.Split && v.trouble != "":
-		return fmt.Sprintf("waiting for fencing of %s, which failed and is tried again: %s; %s", away, v.trouble, advice)
 	}
 	return fmt.Sprintf("%s (%d of %d, %d are needed): waiting for %s; %s", d.Reason, d.Votes, d.Voters, d.Needed, away, advice)
 }
@@ -69,9 +66,25 @@ func (v *votes) away() (names []string) {
 	return names
 }
 
+// absent names all members that are not there, with or without a vote.
+func (v *votes) absent() (names []string) {
+	for _, k := range knownOf(v.n.con.state) {
+		if k.Node != v.n.cfg.NodeID && !v.n.mem.alive(k.Node) {
+			names = append(names, k.Name)
+		}
+	}
+	return names
+}
+
+// alive reports whether a member gives any sign of life. Those without a vote have only streams with each other.
+func (m *members) alive(id membership.NodeID) bool {
+	return here(m.core.State(id)) || m.core.Streams(id)
+}
+
 // Recover makes this node the only voter, by the word of actor, an administrator, that the named members are off. It is for a
 // cluster that has lost its majority for good, and for a node that waits after it has started alone. What only the dead had
 // stored is lost. The error says what keeps it from being done; when there is none it is done at the next Saved.
+// Where a majority is there and waits only because it has older copies, the voters stay, and wait no longer for the named members.
 //
 // remove says that the named members may have gone on without this node, or could do so together with what they have
 // stored: they must be removed from the cluster, so that they are refused when they come back.
@@ -83,22 +96,35 @@ func (n *Node) Recover(now membership.Instant, wall time.Time, dead []string, ac
 	}
 	gone := len(v.away())
 	remove = !v.missesNothing() || gone >= quorum.Needed(len(v.conf.Voters))
-	if err := n.con.rep.Survive(now); err != nil {
+	how := "this node goes on as the only voter by the word of an administrator"
+	if v.majority() {
+		var ids []membership.RaftID
+		for _, name := range dead {
+			ids = append(ids, membership.RaftID(n.con.state.Member(name).RaftID))
+		}
+		how, remove, err = "older copies go on by the word of an administrator", true, n.con.rep.Waive(now, ids)
+	} else if err = n.con.rep.Survive(now); err == nil {
+		v.taking = true
+	}
+	if err != nil {
 		return false, err
 	}
-	v.taking = true
 	for _, name := range dead {
 		n.member.ConfirmDown(name, actor, wall)
 	}
-	n.note(Warn, "this node goes on as the only voter by the word of an administrator", "actor", actor, "off", strings.Join(dead, " "))
+	n.note(Warn, how, "actor", actor, "off", strings.Join(dead, " "))
 	return remove, nil
 }
 
 // mayRecover says what keeps this node from going on without the named members.
 func (v *votes) mayRecover(dead []string) error {
 	n := v.n
-	if older, _ := n.con.rep.Missing(); v.majority() && !older || n.leaderHeard() {
+	older, _ := n.con.rep.Missing()
+	if n.leaderHeard() {
 		return fmt.Errorf("there is a majority of the voters: nothing is to be recovered")
+	}
+	if v.majority() && !older {
+		return fmt.Errorf("there is a majority of the voters: nothing is to be recovered here; if one of them says that it is an older copy, recover there")
 	}
 	for _, name := range dead {
 		mem := n.con.state.Member(name)
@@ -107,7 +133,7 @@ func (v *votes) mayRecover(dead []string) error {
 			return fmt.Errorf("no node is called %q", name)
 		case name == n.cfg.Name:
 			return fmt.Errorf("%s is this node", name)
-		case here(n.mem.core.State(membership.NodeID(mem.NodeID))):
+		case n.mem.alive(membership.NodeID(mem.NodeID)):
 			return fmt.Errorf("node %s is heard: it is not off", name)
 		}
 	}
@@ -116,11 +142,43 @@ func (v *votes) mayRecover(dead []string) error {
 			return fmt.Errorf("voter %s is away, too: name it if it is off, else wait for it", name)
 		}
 	}
+	for _, name := range v.absent() {
+		if older && !slices.Contains(dead, name) {
+			return fmt.Errorf("node %s is away, too, and may have changes that this older copy lacks: start it, or name it if it is off for good", name)
+		}
+	}
+	if v.majority() {
+		return nil // the voters take the longest log by themselves
+	}
 	view := n.mem.core.View()
 	for i := range view.Members {
-		if p := &view.Members[i]; here(p.State) && p.Applied > n.con.rep.Applied() {
-			return fmt.Errorf("node %s knows more (entry %d, this node has %d): recover there", n.mem.names[p.Node], p.Applied, n.con.rep.Applied())
+		switch p, name := &view.Members[i], n.mem.names[view.Members[i].Node]; {
+		case here(p.State) && p.Applied > n.con.rep.Applied():
+			return fmt.Errorf("node %s knows more (entry %d, this node has %d): recover there", name, p.Applied, n.con.rep.Applied())
+		case p.Applied > n.con.rep.Hello().Last && !slices.Contains(dead, name):
+			return fmt.Errorf("node %s is away, too, and knew more (entry %d, this node has %d): start it and recover there, or name it if it is off for good", name, p.Applied, n.con.rep.Applied())
 		}
 	}
 	return nil
+}
+
+// restatement is a change of the raft members that changes nothing on a sole voter, and that it has not proposed yet; ID 0 = none.
+//
+// A survivor makes itself the only voter past the log, so all who follow it apply its changes to the voters of before. They come to the same
+// when the log says something of every member: that the survivor votes, which comes first as raft refuses to demote the last voter, and that
+// those are out who were removed before they were made learners. The other one of two needs neither.
+func (v *votes) restatement() replica.Change {
+	self, members := v.n.cfg.RaftID, v.n.con.state.Members
+	if len(v.conf.Voters) != 1 || len(members) <= 2 {
+		return replica.Change{}
+	}
+	if !v.restated[self] {
+		return replica.Change{Kind: replica.AddVoter, ID: self}
+	}
+	for i := range members {
+		if id := membership.RaftID(members[i].RaftID); members[i].Removed && !v.restated[id] && !v.knows(id) {
+			return replica.Change{Kind: replica.Remove, ID: id}
+		}
+	}
+	return replica.Change{}
 }

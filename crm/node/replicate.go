@@ -283,6 +283,6 @@ func (n *Node) raftMembers() {
 	if err := n.con.rep.ProposeConfChange(n.now, n.con.id(), []replica.Change{change}, nil); err != nil {
 		return
 	}
-	n.conf = true
+	n.conf, n.votes.restated[change.ID] = true, true
 	n.note(Info, "raft members change", "change", change.String(), "reason", reason)
 }

@@ -32,6 +32,7 @@ type votes struct {
 	lookAt    membership.Instant
 	lookPause time.Duration
 	fenced    map[membership.RaftID]proof
+	restated  map[membership.RaftID]bool // see restatement
 	order     *order
 	hold      hold
 	retryAt   membership.Instant // for the next order after one that failed
@@ -67,7 +68,7 @@ const (
 )
 
 func (v *votes) init(n *Node) {
-	v.n, v.fenced = n, map[membership.RaftID]proof{}
+	v.n, v.fenced, v.restated = n, map[membership.RaftID]proof{}, map[membership.RaftID]bool{}
 	v.update()
 }
 
@@ -168,6 +169,9 @@ func (v *votes) change() (c replica.Change, reason string) {
 	conf := &v.conf
 	if len(conf.Outgoing) > 0 {
 		return c, ""
+	}
+	if c = v.restatement(); c.ID != 0 {
+		return c, "said for members that know other voters"
 	}
 	s := v.n.con.state
 	for i := range s.Members {
@@ -415,6 +419,7 @@ func (v *votes) takeOver() {
 func (v *votes) saved() {
 	if v.taking && !v.n.con.rep.Surviving() {
 		v.taking = false
+		clear(v.restated)
 		v.reconfigured()
 		v.n.mem.configure()
 	}

@@ -32,7 +32,7 @@ func clusterLevel() *level {
 		{name: "status", json: true, help: "show this node's view: leader, quorum, members, links", run: (*Shell).cmdClusterStatus},
 		{name: "health", json: true, help: "check members, links, quorum, clocks, certificates and disk; the exit code says whether all is well", run: (*Shell).cmdHealth},
 		{name: "remove", args: "NODE", example: "crm cluster remove gamma", help: "remove a node from the cluster for good", run: (*Shell).cmdRemove},
-		{name: "recover", args: "NODE ...", example: "crm cluster recover beta", help: "without a majority: go on with this node alone; NODEs are all voters that are away, and you vouch that they are off", run: (*Shell).cmdRecover},
+		{name: "recover", args: "NODE ...", example: "crm cluster recover beta", help: "without quorum: go on without NODEs; they are all that crm status waits for, and you vouch that they are off", run: (*Shell).cmdRecover},
 		{name: "leave", help: "remove this node from the cluster and stop its daemon", run: (*Shell).cmdLeave},
 		{name: "wait_for_startup", aliases: []string{"wait-for-startup"}, args: "[SECONDS]", example: "crm cluster wait_for_startup 120", help: "wait until the cluster answers and has quorum", run: (*Shell).cmdWaitStartup},
 		{name: "name", help: "print the name of the cluster", run: (*Shell).cmdClusterName},

@@ -127,7 +127,7 @@ func (w *world) unrest() string {
 				return x.name + " is not online in the document of " + m.name
 			}
 		}
-		if got := len(p.n.Members().Voters); got != len(w.machines) {
+		if got := len(p.n.Members().Voters); got != w.votesAtRest() {
 			return fmt.Sprintf("%d of %d nodes vote", got, len(w.machines))
 		}
 		if why := w.unseen(p); why != "" {
@@ -281,4 +281,13 @@ func (w *world) decide(in policy.Input) (*policy.Decision, error) {
 		return w.cfg.Decide(in)
 	}
 	return policy.Decide(in)
+}
+
+// votesAtRest is how many of the machines vote at rest: two, or an odd number.
+func (w *world) votesAtRest() int {
+	n := len(w.machines)
+	if n > 2 && n%2 == 0 {
+		return n - 1
+	}
+	return n
 }

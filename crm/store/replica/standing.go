@@ -72,6 +72,7 @@ const (
 	kindQuestion = 1
 	kindAnswer   = 2
 	kindBorrow   = 3 // see borrow
+	kindWaive    = 4 // see Waive; in place of the incarnation it has a raft id
 	askAgain     = 200 * time.Millisecond
 )
 
@@ -83,6 +84,7 @@ type trust struct {
 	heard     map[membership.RaftID]witness
 	debt      position                                 // what it must not miss
 	lender    membership.RaftID                        // a member that has it; 0 = none
+	waived    []membership.RaftID                      // see Waive
 	brief     bool                                     // that is so only until the time when a process that was asking goes on
 	unsealed  bool                                     // the storage knows of the doubt
 	barring   bool                                     // the save under way gives up votes
@@ -112,8 +114,11 @@ func (r *Replica) Missing() (older bool, silent []membership.RaftID) {
 	if r.trust.standing == sound {
 		return false, nil
 	}
+	if r.trust.standing == behind {
+		return true, nil
+	}
 	for _, id := range r.witnesses() {
-		if _, ok := r.trust.heard[id]; !ok {
+		if _, ok := r.trust.heard[id]; !ok && !slices.Contains(r.trust.waived, id) {
 			silent = append(silent, id)
 		}
 	}
@@ -223,6 +228,10 @@ func (r *Replica) stepStanding(m *raftpb.Message) {
 	run := binary.BigEndian.Uint64(context[1:])
 	if context[0] == kindBorrow {
 		r.lend(m)
+		return
+	}
+	if context[0] == kindWaive {
+		r.waive(membership.RaftID(run))
 		return
 	}
 	if context[0] == kindQuestion {
@@ -355,12 +364,12 @@ func (r *Replica) informed() bool {
 	return len(silent) == 0 && len(r.electorate()) > 0
 }
 
-// testimony counts the answers of the electorate from sound storage and from copies. An entry that was committed is on a majority, so one of
+// testimony counts the answers of the electorate from sound storage, and from copies with those who are waived. An entry that was committed is on a majority, so one of
 // any need sound members has it. A sole voter's learner may be a voter that it has forgotten.
 func (r *Replica) testimony() (good, copies, need int) {
 	voters := r.electorate()
 	for _, id := range voters {
-		if w, ok := r.trust.heard[id]; w.worth == oldCopy {
+		if w, ok := r.trust.heard[id]; w.worth == oldCopy || !ok && slices.Contains(r.trust.waived, id) {
 			copies++
 		} else if ok {
 			good++
@@ -420,7 +429,7 @@ func (r *Replica) barred() error {
 // proven lets this replica take part in full.
 func (r *Replica) proven() {
 	t := &r.trust
-	t.standing, t.brief, t.debt = sound, false, position{}
+	t.standing, t.brief, t.debt, t.waived = sound, false, position{}, nil
 	clear(t.heard)
 	if t.unsealed {
 		t.unsealed = false
