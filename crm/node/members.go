@@ -425,7 +425,7 @@ func (m *members) leaderCheck() {
 	role := m.n.con.role
 	if role.State == replica.Leader {
 		m.asked = nil
-		if m.bye || m.n.votes.barred() {
+		if m.bye || m.n.votes.barred() && m.n.votes.known() {
 			m.handOver()
 		}
 		m.strange()
@@ -438,6 +438,9 @@ func (m *members) leaderCheck() {
 	conf := &m.n.votes.conf
 	if !slices.Contains(conf.Voters, m.n.cfg.RaftID) {
 		return
+	}
+	if m.n.now < m.askAt.Add(askAgain) && m.n.votes.barred() {
+		return // it has just handed over, and would win against a slower successor
 	}
 	v := m.core.View()
 	var voters []replica.Voter

@@ -20,6 +20,7 @@ type votes struct {
 	// decision is kept up to date by update: it is asked for at every input.
 	decision quorum.Decision
 	conf     replica.ConfState // as of the last update
+	since    uint64            // the applied index when its voters were new
 
 	// seenAll: under the configuration of conf this process was caught up with the leader while all voters were
 	// there. Until then its log may lack what a former survivor has committed.
@@ -78,6 +79,7 @@ func (v *votes) update() {
 	v.lookAt = 0
 	if !slices.Equal(now.Voters, v.conf.Voters) || !slices.Equal(now.Outgoing, v.conf.Outgoing) {
 		v.forget()
+		v.since = v.n.con.rep.Applied()
 	}
 	v.conf, v.unsettled = now, v.n.con.rep.Reconfigures()
 	conf := &v.conf
@@ -233,6 +235,13 @@ func (v *votes) candidates() []quorum.Candidate {
 func (v *votes) barred() bool {
 	cfg := v.n.con.state.Document.Config.Node(v.n.cfg.Name)
 	return cfg != nil && strings.EqualFold(cfg.Voter, "no") && len(v.conf.Voters) > 1 && slices.Contains(v.conf.Voters, v.n.cfg.RaftID)
+}
+
+// known reports whether all voters that are there have applied who votes. One that has not ignores the call to lead, and raft drops all
+// proposals until its election timeout.
+func (v *votes) known() bool {
+	m := &v.n.mem
+	return !slices.ContainsFunc(v.conf.Voters, func(id membership.RaftID) bool { return m.hears(id) && m.core.Applied(m.nodeID(id)) < v.since })
 }
 
 // leaves reports whether a member leaves in order, or has left.

@@ -73,6 +73,10 @@ func TestRecover_OtherSurvivors(t *testing.T) {
 				w.want(w.recoverOn(all[at], all[1], all[2], all[4]) != nil, "a node that runs was taken for off")
 				err := w.recoverOn(all[at], all[1], all[2])
 				w.want(err == nil, "recover: %v", err)
+				all[0].fsync = 50 * time.Millisecond // a slow successor
+				w.run(w.now + 3*time.Second)
+				w.want(all[0].proc.n.Leader() != nil, "a node that is not to vote still leads")
+				all[0].fsync = usualFsync
 				if w.goesOn(); w.err != nil {
 					return
 				}

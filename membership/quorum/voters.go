@@ -141,6 +141,8 @@ func Next(candidates []Candidate, voters []ID, leader ID) (Change, bool) {
 		// since either of two can go on after fencing the other.
 		(len(voters)%2 == 0 || len(voters) == 1 || len(ready) >= 2):
 		return add(ready[0].ID, "more members, more voters")
+	case len(voters) == goes && len(ready) > 0:
+		return add(ready[0].ID, "the only voter is not to vote")
 	case len(voters) == target && target > 2 && len(ready) > 0 && len(worst) > 0 && replaces(ready[0], worst[0], gone(worst[0])):
 		return add(ready[0].ID, "takes the vote of a less fit member")
 	}
