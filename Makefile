@@ -26,6 +26,7 @@ build: ## bin/quorated, bin/crm and the compatibility names
 	@mkdir -p bin
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 	@for n in $(COMPAT); do ln -sf crm bin/$$n; done
+	@ln -sf quorate-attr bin/attrd_updater
 	@bin/crm --manuals bin/man && cp docs/dist/quorated.8 bin/man/
 
 demo: build ## three nodes on loopback, a failover to watch (no root, under a minute); KEEP=1 leaves it running

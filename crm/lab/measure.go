@@ -174,7 +174,8 @@ func withBench(ctx context.Context, cfg *MeasureConfig, n int, interval string, 
 	if b.sys = ours(c); cfg.Peer {
 		b.sys = newPeer(c, cfg.Profile, n, interval, grouped)
 	}
-	err = errors.Join(install(filepath.Join(cfg.Bin, "crm"), filepath.Join(dir, "crm")), stampFiles(dir, stampAgent))
+	err = errors.Join(install(filepath.Join(cfg.Bin, "crm"), filepath.Join(dir, "crm")),
+		install(filepath.Join(cfg.Bin, "quorate-attr"), filepath.Join(dir, "quorate-attr")), stampFiles(dir, stampAgent))
 	for _, m := range c.nodes {
 		err = errors.Join(err, os.MkdirAll(filepath.Join(dir, "stamps", m.name), 0o755))
 	}

@@ -201,9 +201,9 @@ func (b *bench) comesBack(m *machine) (time.Duration, error) {
 
 // attributes measures the tools with which agents set node attributes.
 func attributes(r *report, b *bench) {
-	tool := func(name string, args ...string) func(m *machine, key, value string) error {
+	tool := func(program, name string, args ...string) func(m *machine, key, value string) error {
 		return func(m *machine, key, value string) error {
-			cmd := exec.CommandContext(b.ctx, filepath.Join(b.dir, "crm"))
+			cmd := exec.CommandContext(b.ctx, filepath.Join(b.dir, program))
 			cmd.Args = append([]string{name, "--name", key, "--node", m.name, "--update", value}, args...)
 			cmd.Env = append(os.Environ(), "QUORATE_SOCKET="+filepath.Join(m.root, "run", "api.sock"))
 			if out, err := cmd.CombinedOutput(); err != nil {
@@ -212,22 +212,24 @@ func attributes(r *report, b *bench) {
 			return nil
 		}
 	}
-	rate := r.add("attribute changes by a process of attrd_updater each, 16 at a time", "1/s", 500, 0)
-	rate.floor = true
-	cost := r.add("processor time of one of these changes: all processes", "ms", 0, 0)
-	tools := r.add("processor time of one of these changes: the tool's process", "ms", 0, 0)
-	r.take(b, rate, r.few, func(int) (float64, error) {
-		l, err := b.writes(16, 2*time.Second, tool("attrd_updater"))
-		if err != nil {
-			return 0, err
-		}
-		cost.values = append(cost.values, l.spent.all().Seconds()*1000/float64(l.count))
-		tools.values = append(tools.values, l.spent.commands.Seconds()*1000/float64(l.count))
-		return float64(l.count) / l.took.Seconds(), nil
-	})
-	fmt.Fprintf(r.cfg.Out, "%s\n%s\n", cost.row(r.cfg.Profile), tools.row(r.cfg.Profile))
+	for _, clients := range []int{16, 32} {
+		rate := r.add(fmt.Sprintf("attribute changes by a process of attrd_updater each, %d at a time", clients), "1/s", 500, 0)
+		rate.floor = true
+		cost := r.add("processor time of one of these changes: all processes", "ms", 0, 0)
+		tools := r.add("processor time of one of these changes: the tool's process", "ms", 0, 0)
+		r.take(b, rate, r.few, func(int) (float64, error) {
+			l, err := b.writes(clients, 2*time.Second, tool("quorate-attr", "attrd_updater"))
+			if err != nil {
+				return 0, err
+			}
+			cost.values = append(cost.values, l.spent.all().Seconds()*1000/float64(l.count))
+			tools.values = append(tools.values, l.spent.commands.Seconds()*1000/float64(l.count))
+			return float64(l.count) / l.took.Seconds(), nil
+		})
+		fmt.Fprintf(r.cfg.Out, "%s\n%s\n", cost.row(r.cfg.Profile), tools.row(r.cfg.Profile))
+	}
 	r.take(b, r.add("permanent attribute by one process of crm_attribute after the other, p50", "ms", 50, 0), r.few, func(int) (float64, error) {
-		l, err := b.writes(1, 2*time.Second, tool("crm_attribute", "--lifetime", "forever"))
+		l, err := b.writes(1, 2*time.Second, tool("crm", "crm_attribute", "--lifetime", "forever"))
 		return l.p50.Seconds() * 1000, err
 	})
 }

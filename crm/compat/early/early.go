@@ -4,11 +4,13 @@
 //
 // A package is initialised as soon as its imports are, before all that come later in the alphabet (the Go specification,
 // "Program initialization"). So this one imports nothing above os, and its init ends the process when the daemon has said yes.
-// Everything else, from other options to the wording of errors, is left to package compat.
+// Everything else, from other options to the wording of errors, is left to package compat. quorate-attr, which consists of this
+// package alone, becomes crm for that.
 package early
 
 import (
 	"os"
+	"path"
 	"syscall"
 	"time"
 )
@@ -17,12 +19,13 @@ import (
 // sent again: "value++" would count twice.
 var Asked *os.File
 
+const tool = "attrd_updater"
+
 func init() {
-	const name = "/attrd_updater"
-	if len(os.Args) == 0 {
+	if len(os.Args) == 0 || path.Base(os.Args[0]) != tool {
 		return
 	}
-	if path := "/" + os.Args[0]; path[max(0, len(path)-len(name)):] != name {
+	if Asked = handedOver(); Asked != nil {
 		return
 	}
 	var done bool
