@@ -32,7 +32,7 @@ type Answer struct {
 	Node  string   `json:"node"`            // by its name in the cluster
 	Lines []string `json:"lines,omitempty"` // records as they were written, oldest first
 	Left  int      `json:"left,omitempty"`  // older ones that match and are left out
-	// Report and Bad are for Verify: what is whole, and the first thing that is not.
+	// Report is for Verify, and says what is whole. Bad is the first thing that is not, also beside Lines.
 	Report *Report `json:"report,omitempty"`
 	Bad    string  `json:"bad,omitempty"`
 	Error  string  `json:"error,omitempty"` // why there is no answer
@@ -80,21 +80,12 @@ func Ask(dir string, q Query) (*Answer, error) { return ask(dir, q, Expect{}) }
 
 func ask(dir string, q Query, expect Expect) (*Answer, error) {
 	out := &Answer{Node: q.Node}
-	if q.Verify {
-		if q.Known.Seq > 0 {
-			expect.Heads = []Head{q.Known}
-		}
-		report, err := Verify(dir, expect)
-		var bad *BadRecord
-		if errors.As(err, &bad) {
-			out.Bad, err = bad.Error(), nil
-		}
-		out.Report = &report
-		return out, err
+	if q.Known.Seq > 0 {
+		expect.Heads = []Head{q.Known}
 	}
 	size := 0
-	_, err := Read(dir, func(r Record) error {
-		if !q.Matches(&r) {
+	list := func(r Record) error {
+		if q.Verify || !q.Matches(&r) {
 			return nil
 		}
 		out.Lines = append(out.Lines, string(r.Line))
@@ -105,7 +96,18 @@ func ask(dir string, q Query, expect Expect) (*Answer, error) {
 			out.Left++
 		}
 		return nil
-	})
+	}
+	report, err := verify(dir, expect, list)
+	var bad *BadRecord
+	if errors.As(err, &bad) {
+		out.Bad, err = bad.Error(), nil
+	}
+	if q.Verify {
+		out.Report = &report
+	} else if bad != nil { // the check has ended there
+		out.Lines, out.Left, size = nil, 0, 0
+		_, err = Read(dir, list)
+	}
 	return out, err
 }
 

@@ -84,3 +84,30 @@ func TestLog_Check(t *testing.T) {
 		}
 	}
 }
+
+// A list of records says when the log is not whole, and has all that is left of it.
+func TestAsk_ListOfDamagedLog(t *testing.T) {
+	t.Parallel()
+	for _, gone := range []int{0, 1, 3, 5} {
+		dir := filepath.Join(t.TempDir(), "audit")
+		l := open(t, Config{Dir: dir})
+		fill(t, l, 5)
+		path := filepath.Join(dir, fileName(1))
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines, want := bytes.SplitAfter(text, []byte("\n")), 5
+		if gone > 0 {
+			lines[gone-1], want = nil, 4
+		} else {
+			lines = append(lines, []byte(`{"boot":`)) // a record that is just being written
+		}
+		if err := os.WriteFile(path, bytes.Join(lines, nil), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if a, err := l.Ask(Query{}); err != nil || len(a.Lines) != want || (a.Bad != "") != (gone > 0) {
+			t.Errorf("without record %d: %+v, %v", gone, a, err)
+		}
+	}
+}

@@ -54,7 +54,11 @@ func Read(dir string, f func(Record) error) (skipped int, err error) {
 // Parse reads a record as it was written.
 func Parse(line []byte) (Record, error) {
 	r, err := parseRecord(line)
-	return Record{Seq: r.seq, Time: r.time, Node: r.node, Event: r.event, Data: r.data, Line: line}, err
+	return r.public(line), err
+}
+
+func (r *record) public(line []byte) Record {
+	return Record{Seq: r.seq, Time: r.time, Node: r.node, Event: r.event, Data: r.data, Line: line}
 }
 
 func readFile(path string, f func(Record) error) (skipped int, err error) {

@@ -53,12 +53,15 @@ type Report struct {
 
 // Verify reads a whole log, which need not be closed, and checks every record. A log that was changed gives
 // a *BadRecord naming the first bad record; other errors mean that it could not be read.
-func Verify(dir string, expect Expect) (Report, error) {
+func Verify(dir string, expect Expect) (Report, error) { return verify(dir, expect, nil) }
+
+// verify gives each good record to each, unless that is nil.
+func verify(dir string, expect Expect, each func(Record) error) (Report, error) {
 	names, err := fileNames(dir)
 	if err != nil {
 		return Report{}, err
 	}
-	v := verifier{expect: expect, prev: zeroHash}
+	v := verifier{expect: expect, each: each, prev: zeroHash}
 	for _, name := range names {
 		if err := v.file(dir, name); err != nil {
 			return v.report, err
@@ -84,6 +87,7 @@ func Verify(dir string, expect Expect) (Report, error) {
 
 type verifier struct {
 	expect Expect
+	each   func(Record) error
 	seq    uint64
 	prev   string
 	report Report
@@ -122,7 +126,8 @@ func (v *verifier) file(dir, name string) error {
 		if err != nil {
 			return fmt.Errorf("verify audit log: %w", err)
 		}
-		if !whole && (len(line) == 0 || v.expect.Copy && len(line) < MaxRecord) {
+		growing := v.expect.Copy || v.expect.Written.Seq > 0 && v.seq >= v.expect.Written.Seq // its last line may just be being written
+		if !whole && (len(line) == 0 || growing && len(line) < MaxRecord) {
 			break
 		}
 		if err := v.line(line, whole); err != nil {
@@ -227,6 +232,9 @@ func (v *verifier) line(line []byte, whole bool) error {
 	v.seq, v.prev = r.seq, head.Hash
 	v.report.Records++
 	v.report.Last = head
+	if v.each != nil {
+		return v.each(r.public(line))
+	}
 	return nil
 }
 

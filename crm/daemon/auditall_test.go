@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -49,6 +52,38 @@ func TestAudit_All(t *testing.T) {
 	for _, a := range list {
 		if bad := strings.Contains(a.Bad, "hash does not match"); bad != (a.Node == "beta") {
 			t.Errorf("%s: %q", a.Node, a.Bad)
+		}
+	}
+}
+
+// A record that is taken out of the middle of a log is listed from its copy.
+func TestAudit_ShowsWhatWasRemoved(t *testing.T) {
+	t.Parallel()
+	c := newHandCluster(t)
+	_, err := c.b.client().Propose(c.ctx, &command.Entry{Kind: command.KindForget, Forget: &command.Forget{Resource: "nothing"}})
+	must(t, err)
+	read := func(pattern ...string) (name, text string) {
+		if files, _ := filepath.Glob(filepath.Join(pattern...)); len(files) > 0 {
+			data, _ := os.ReadFile(files[0])
+			return files[0], string(data)
+		}
+		return "", ""
+	}
+	var record string
+	c.a.wait(c.da, func(*api.Local) bool {
+		_, text := read(c.a.paths.nodeDir(), "audit-copies", "*", "*.jsonl")
+		record = regexp.MustCompile(`.*"entry":"forget".*\n`).FindString(text)
+		return record != ""
+	})
+	name, text := read(c.b.paths.runnerDir(), "audit", "*.jsonl")
+	must(t, os.WriteFile(name, []byte(strings.Replace(text, record, "", 1)), 0o600))
+	list, err := c.a.client().Audits(c.ctx, audit.Query{Copies: true})
+	if must(t, err); len(list) != 3 {
+		t.Fatalf("%d answers, want those of both logs and of the copy of one", len(list))
+	}
+	for _, a := range list {
+		if has := slices.Contains(a.Lines, strings.TrimSpace(record)); has != (a.Keeper == "alpha") || (a.Bad != "") != (a.Node == "beta" && a.Keeper == "") {
+			t.Errorf("%s, kept by %q: has the record %v, bad %q", a.Node, a.Keeper, has, a.Bad)
 		}
 	}
 }

@@ -37,7 +37,7 @@ type copyOffer struct {
 // copiesAsked asks the copies that a member keeps. It is answered with a list of audit.Answer.
 type copiesAsked struct {
 	Query   audit.Query
-	Present []string // members that have answered for themselves
+	Present []string // members that have answered for themselves, from a whole log
 }
 
 // auditCopies has this node's audit log kept by others, and keeps theirs.
@@ -211,7 +211,7 @@ func (c *auditCopies) ask(ctx context.Context, question []byte) ([]byte, error) 
 func (c *auditCopies) askAll(ctx context.Context, q audit.Query, own []audit.Answer) (out []audit.Answer, err error) {
 	asked := copiesAsked{Query: q}
 	for _, a := range own {
-		if a.Error == "" {
+		if a.Error == "" && a.Bad == "" {
 			asked.Present = append(asked.Present, a.Node)
 		}
 	}

@@ -112,10 +112,20 @@ func auditError(dir string, err error) error {
 	return err
 }
 
-// readAudit gives the records to f. Who may not read the files asks the daemon, which lets the role security.
-func (s *Shell) readAudit(c *call, q *auditQuery, f func(audit.Record) error) (skipped int, err error) {
+// readAudit gives the records to each. Who may not read the files asks the daemon, which lets the role security.
+func (s *Shell) readAudit(c *call, q *auditQuery, each func(audit.Record) error) (skipped int, err error) {
 	if q.all {
-		return s.readAll(c, q, f)
+		return s.readAll(c, q, each)
+	}
+	var last uint64
+	var warned bool
+	f := func(r audit.Record) error {
+		if last > 0 && r.Seq != last+1 && !warned {
+			warned = true
+			s.warn("record %d follows record %d: the log was changed or is damaged; --all lists what copies on other nodes have", r.Seq, last)
+		}
+		last = r.Seq
+		return each(r)
 	}
 	if s.opts.host == "" || q.elsewhere {
 		if skipped, err = audit.Read(q.dir, f); !errors.Is(err, fs.ErrPermission) || q.elsewhere {

@@ -152,4 +152,20 @@ func TestAudit_All(t *testing.T) {
 	if code, out, _ := c.crm("audit", "verify", "--all"); code != 1 || !strings.Contains(out, "CHANGED OR DAMAGED: record 2") {
 		t.Errorf("a changed log: exit %d, %s", code, out)
 	}
+	if _, _, msg := c.crm("audit", "show", "--all"); !strings.Contains(msg, "the log of n1 was changed") {
+		t.Errorf("a changed log is listed with %q", msg)
+	}
+	files, _ := filepath.Glob(filepath.Join(dir, "*.jsonl"))
+	text, err := os.ReadFile(files[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := strings.SplitAfter(string(text), "\n")
+	lines[1] = ""
+	if err := os.WriteFile(files[0], []byte(strings.Join(lines, "")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, msg := c.crm("audit", "show", "--dir", dir); !strings.Contains(msg, "record 3 follows record 1") {
+		t.Errorf("a log without a line is listed with %q", msg)
+	}
 }

@@ -81,6 +81,9 @@ func (s *Shell) readAll(c *call, q *auditQuery, f func(audit.Record) error) (ski
 			r.Node = a.Label()
 			records = append(records, r)
 		}
+		if a.Bad != "" {
+			s.warn("the log of %s was changed or is damaged, so records may be false, or missing where no copy has them: %s", whoseLog(&a), a.Bad)
+		}
 		if a.Left > 0 && q.Last == 0 {
 			s.warn("%s has %d older records that match: narrow the question with --since, --event or --resource", whoseLog(&a), a.Left)
 		}
