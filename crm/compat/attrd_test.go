@@ -38,7 +38,10 @@ func proposals(t *testing.T) chan command.Entry {
 		if data, _ := io.ReadAll(r.Body); cbor.Unmarshal(data, &e) != nil || r.URL.Query().Get("unless") != "same" {
 			t.Errorf("%v: %x", r.URL, data)
 		}
-		if got <- e; e.Attributes[0].Node != "n1" {
+		if got <- e; e.Attributes[0].Name == "lost" && len(got) == 1 {
+			w.WriteHeader(http.StatusGatewayTimeout)
+			json.NewEncoder(w).Encode(api.Error{Code: api.CodeUnknown, Message: "may still take effect"})
+		} else if e.Attributes[0].Node != "n1" {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 			json.NewEncoder(w).Encode(api.Error{Code: api.CodeRefused, Message: "no such node"})
 		}
@@ -99,5 +102,17 @@ func TestEarly_Elsewhere(t *testing.T) {
 			t.Errorf("with %s the change went to the daemon of this node", name)
 		}
 		t.Setenv(name, "")
+	}
+}
+
+// An agent must not fail because the leader did. What adds to a value cannot be sent again.
+func TestAttrd_LeaderLost(t *testing.T) {
+	for args, want := range map[string]struct{ sent, code int }{
+		"-U 1": {2, 0}, "--update=1": {2, 0}, "-D": {2, 0}, "-U value++": {1, exitTimeout}, "--update=value+=2": {1, exitTimeout}, "-U 1 -N n9": {2, exitTimeout},
+	} {
+		got := proposals(t)
+		if _, code, errs := asProcess(t, "-n lost "+args); code != want.code || len(got) != want.sent {
+			t.Errorf("%s: exit %d, %q, %d sent; want %+v", args, code, errs, len(got), want)
+		}
 	}
 }

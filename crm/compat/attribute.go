@@ -122,7 +122,7 @@ func attribute(f *frame, o *attributeOptions, args []string) int {
 		if section == "nodes" {
 			scope.Node = o.node
 		}
-		err = c.changeOne(f.name+" "+o.name, scope, func(doc *cib.Document) error {
+		edit := func(doc *cib.Document) error {
 			list, setID, err := o.sets(doc, section)
 			if err != nil {
 				return err
@@ -142,7 +142,9 @@ func attribute(f *frame, o *attributeOptions, args []string) int {
 				cib.SetOption(&doc.Config, list, optionNames[section], setID, o.name, o.value)
 			}
 			return nil
-		})
+		}
+		change := func() error { return c.changeOne(f.name+" "+o.name, scope, edit) }
+		err = repeatUnknown(change(), change)
 	default:
 		return o.show(f, c, section)
 	}

@@ -128,6 +128,15 @@ func answered(err error, code string) bool {
 	return errors.As(err, &refused) && refused.Reply.Code == code
 }
 
+// repeatUnknown takes the outcome of a change that may be made twice, and makes it again if the leader was lost meanwhile: agents fail their
+// operation when a tool fails. If that fails too, the first outcome is still not known.
+func repeatUnknown(outcome error, change func() error) error {
+	if answered(outcome, api.CodeUnknown) && change() == nil {
+		return nil
+	}
+	return outcome
+}
+
 // earlyOutcome waits for what comes of the change that package early has sent.
 func (c *cluster) earlyOutcome() error {
 	defer early.Asked.Close()
@@ -145,17 +154,22 @@ func changeTransient(a command.Attribute, node string) error {
 		return err
 	}
 	defer end()
+	send := func() (err error) {
+		if !a.Write && !a.KeepValue {
+			if a.Node, err = c.node(node); err != nil {
+				return err
+			}
+		}
+		return c.setTransient(a)
+	}
 	if early.Asked != nil {
-		err = c.earlyOutcome()
+		if err = c.earlyOutcome(); !a.Adds() {
+			err = repeatUnknown(err, send)
+		}
 	}
 	// A daemon of the first release does not fill in its own node.
 	if early.Asked == nil || namedNode(node) == "" && answered(err, api.CodeRefused) {
-		if !a.Write && !a.KeepValue {
-			a.Node, err = c.node(node)
-		}
-		if err == nil {
-			err = c.setTransient(a)
-		}
+		err = send()
 	}
 	if err != nil && c.client != nil && c.ctx.Err() == nil {
 		if why := c.reload(a.Name, true); errors.Is(why, editor.ErrNoCluster) {
@@ -219,7 +233,11 @@ func (c *cluster) attributeValues(name string) (values []command.AttributeValue,
 func (c *cluster) setTransient(a command.Attribute) error {
 	switch {
 	case c.client != nil:
-		return c.client.SetAttribute(c.ctx, a)
+		set := func() error { return c.client.SetAttribute(c.ctx, a) }
+		if a.Adds() {
+			return set()
+		}
+		return repeatUnknown(set(), set)
 	case (&command.State{Document: c.doc}).HasAttribute(&a):
 		return nil
 	case a.Private:

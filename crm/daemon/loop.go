@@ -469,7 +469,7 @@ func (l *loop) publish() {
 // State returns the newest applied state; linear asks the leader first.
 func (l *loop) State(ctx context.Context, linear bool) (*command.State, error) {
 	if linear {
-		if _, err := l.request(ctx, func() (replica.RequestID, error) { return l.n.Read(l.now(), time.Now()) }); err != nil {
+		if _, err := l.request(ctx, server.ErrNoQuorum, func() (replica.RequestID, error) { return l.n.Read(l.now(), time.Now()) }); err != nil {
 			return nil, err
 		}
 	}
@@ -502,7 +502,7 @@ func (l *loop) Propose(ctx context.Context, e *command.Entry) (uint64, command.O
 	if e.Kind == command.KindAttributes {
 		defer l.attributes.joinAttribute()()
 	}
-	r, err := l.request(ctx, func() (replica.RequestID, error) { return l.n.Propose(l.now(), time.Now(), e) })
+	r, err := l.request(ctx, server.ErrUnknown, func() (replica.RequestID, error) { return l.n.Propose(l.now(), time.Now(), e) })
 	if err != nil {
 		return 0, command.Outcome{}, err
 	}
@@ -537,8 +537,9 @@ func (l *loop) awaitQuorum(ctx context.Context) error {
 const retryPause = 20 * time.Millisecond
 
 // request runs a request on the loop and waits for its reply. Where no leader is known yet it asks again until
-// ctx ends; a proposal that was lost on the way is not repeated, since it may still be applied.
-func (l *loop) request(ctx context.Context, start func() (replica.RequestID, error)) (node.Reply, error) {
+// ctx ends; a proposal that was lost on the way is not repeated, since it may still be applied. unanswered is the error for a
+// request that has begun, or may have.
+func (l *loop) request(ctx context.Context, unanswered error, start func() (replica.RequestID, error)) (node.Reply, error) {
 	for {
 		reply := make(chan node.Reply, 1)
 		began := make(chan error, 1)
@@ -556,7 +557,7 @@ func (l *loop) request(ctx context.Context, start func() (replica.RequestID, err
 		select {
 		case err = <-began:
 		case <-l.quit:
-			return node.Reply{}, server.ErrNoQuorum
+			return node.Reply{}, unanswered
 		}
 		if err == nil {
 			select {
@@ -564,13 +565,13 @@ func (l *loop) request(ctx context.Context, start func() (replica.RequestID, err
 				if r.Err == nil {
 					return r, nil
 				}
-				if !r.Read && !errors.Is(r.Err, replica.ErrNoLeader) {
-					return r, fmt.Errorf("%w: %w", server.ErrNoQuorum, r.Err)
+				if !r.Read && !errors.Is(r.Err, replica.ErrNoLeader) && !errors.Is(r.Err, replica.ErrBusy) { // else raft has not taken it
+					return r, unanswered
 				}
 			case <-ctx.Done():
 				return node.Reply{}, ctx.Err()
 			case <-l.quit:
-				return node.Reply{}, server.ErrNoQuorum
+				return node.Reply{}, unanswered
 			}
 		} else if !errors.Is(err, replica.ErrNoLeader) && !errors.Is(err, replica.ErrBusy) {
 			return node.Reply{}, err

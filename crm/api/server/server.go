@@ -44,6 +44,9 @@ const (
 // ErrNoQuorum answers requests that need a leader when none is known in time.
 var ErrNoQuorum = errors.New("no leader with quorum is known")
 
+// ErrUnknown answers a change that was on its way when the leader or the quorum was lost.
+var ErrUnknown = errors.New("no leader with quorum has answered; the change may still take effect")
+
 // StateError refuses a request that does not fit the node's present state.
 type StateError struct{ Message, Hint string }
 
@@ -380,6 +383,8 @@ func (s *Server) reply(w http.ResponseWriter, err error) {
 	case errors.Is(err, ErrNoQuorum):
 		s.fail(w, http.StatusServiceUnavailable, api.Error{Code: api.CodeNoQuorum, Message: err.Error(),
 			Hint: `look at "crm cluster status": are enough nodes up and connected?`})
+	case errors.Is(err, ErrUnknown):
+		s.fail(w, http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown, Message: err.Error(), Hint: `look at "crm cluster status", then at the configuration`})
 	case errors.Is(err, context.DeadlineExceeded):
 		s.fail(w, http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown,
 			Message: "no answer in time; a change may still take effect", Hint: `look at "crm cluster status", then at the configuration`})

@@ -240,6 +240,9 @@ func (n *State) dropAttributes(node string) {
 	n.Attributes = slices.DeleteFunc(n.Attributes, func(a AttributeState) bool { return a.Private && len(a.Values) == 0 })
 }
 
+// Adds reports whether the change adds to the old value, so that to make it twice is not the same as once.
+func (a *Attribute) Adds() bool { return a.Value == "value++" || strings.HasPrefix(a.Value, "value+=") }
+
 // expand works out "value++" and "value+=N", which add to the old value; other values stand for themselves.
 func expand(old, value string) (string, error) {
 	add := cib.Score(1)
