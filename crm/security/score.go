@@ -155,9 +155,12 @@ func audited(f *Facts) (wrong []string) {
 	return wrong
 }
 
-func changed(f *Facts) (wrong []string) {
-	for i := range f.State.Document.Status.Nodes {
-		st := &f.State.Document.Status.Nodes[i]
+func changed(f *Facts) []string { return Alarms(f.State) }
+
+// Alarms lists those that no administrator has removed yet.
+func Alarms(s *command.State) (wrong []string) {
+	for i := range s.Document.Status.Nodes {
+		st := &s.Document.Status.Nodes[i]
 		for _, set := range st.Attributes {
 			for _, p := range set.Pairs {
 				if command.Alarm(p.Name) && p.Value != "" {

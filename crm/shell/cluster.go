@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/security"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/transport/keyring/tokentext"
 )
@@ -375,7 +376,7 @@ func orNone(s string) string {
 }
 
 func (s *Shell) cmdHealth(c *call) error {
-	_, l, err := s.local(c.ctx)
+	cl, l, err := s.local(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -421,6 +422,14 @@ func (s *Shell) cmdHealth(c *call) error {
 		return coded("unhealthy", &errorList{bad}, "")
 	}
 	s.showHealth(l)
+	ctx, cancel := context.WithTimeout(c.ctx, apiTime)
+	defer cancel()
+	if st, err := cl.State(ctx, true); err == nil { // not every role may read it
+		// They leave the exit code alone: an edit of quorated.toml raises one.
+		for _, alarm := range security.Alarms(st) {
+			s.warn("alarm %s", alarm)
+		}
+	}
 	if len(bad) > 0 {
 		return coded("unhealthy", &errorList{bad}, "")
 	}

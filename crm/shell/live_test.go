@@ -377,13 +377,14 @@ func TestLive_QuorumLostMeanwhile(t *testing.T) {
 // TestLive_Health names what is wrong.
 func TestLive_Health(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t)
+	c := newCluster(t).online()
+	c.apply(&command.Entry{Kind: command.KindAttributes, Actor: "cluster", Attributes: []command.Attribute{{Node: "n1", Name: command.FilesAttribute, Value: "x was changed"}}})
 	c.mu.Lock()
 	c.local.Quorate = false
 	c.local.Peers = []api.Peer{{Node: "n2", State: "lost"}, {Node: "n3", State: "reachable", Links: []api.PeerLink{{Link: "lan", Address: "10.0.0.3", State: "dead"}}}}
 	c.mu.Unlock()
 	code, _, err := c.crm("cluster", "health")
-	for _, want := range []string{"no quorum", "node n2 is lost", "link lan to n3 (10.0.0.3) is dead"} {
+	for _, want := range []string{"no quorum", "node n2 is lost", "link lan to n3 (10.0.0.3) is dead", "alarm on n1: x was changed"} {
 		if code == 0 || !strings.Contains(err, want) {
 			t.Errorf("health: exit %d, %q; want %q", code, err, want)
 		}
