@@ -51,9 +51,11 @@ put() { # MODE SOURCE TARGET
     echo "$3" >> "$list"
 }
 
-# put_beside installs a file whose name another package may have as well: what that one put there stays.
+# put_beside installs a file whose name another package may have as well: what that one put there stays. The first release
+# kept no list, and its file is known by its first line.
 put_beside() { # MODE SOURCE TARGET INSTEAD
-    if [ -e "$DESTDIR$3" ] && ! cut -d' ' -f3- "$DESTDIR$manifest" 2>/dev/null | grep -qxF "$3"; then
+    if [ -e "$DESTDIR$3" ] && ! cut -d' ' -f3- "$DESTDIR$manifest" 2>/dev/null | grep -qxF "$3" &&
+        ! grep -qF "crm itself knows what may come next" "$DESTDIR$3"; then
         put "$1" "$2" "$4"
         echo "$3 belongs to something else and stays; that of Quorate is $4"
     else
