@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
@@ -73,6 +75,10 @@ func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index
 		answered()
 		data["index"] = index
 		switch {
+		case e.Kind != command.KindMessage && (errors.Is(err, server.ErrUnknown) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)):
+			data["error"], data["unknown"] = err.Error(), true
+			c.d.note("change", data) // it may have been made, so it is not just counted as refusals are
+			return
 		case err != nil:
 			data["error"] = err.Error()
 		case refusal != nil:

@@ -2,11 +2,13 @@ package daemon
 
 import (
 	"errors"
+	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -31,5 +33,11 @@ func TestPropose_QuorumLostOnTheWay(t *testing.T) {
 	s, err := c.a.client().State(c.ctx, false)
 	if must(t, err); s.HasAttribute(&a) && told.Reply.Code != api.CodeUnknown {
 		t.Errorf("the change was made, and its client was told %+v", told.Reply)
+	}
+	if told.Reply.Code == api.CodeUnknown { // and an auditor is not told that it was refused
+		c.a.wait(c.da, func(*api.Local) bool {
+			list, _ := c.a.client().Audits(c.ctx, audit.Query{Node: "alpha", Event: "change"})
+			return len(list) == 1 && strings.Contains(strings.Join(list[0].Lines, ""), `"unknown":true`)
+		})
 	}
 }

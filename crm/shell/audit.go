@@ -299,7 +299,9 @@ func (s *Shell) cmdAuditReport(c *call) error {
 		switch r.Event {
 		case "change":
 			what := "changes"
-			if r.Text("refused") != "" || r.Text("error") != "" {
+			if r.Text("unknown") != "" {
+				what = "changes that may have been made"
+			} else if r.Text("refused") != "" || r.Text("error") != "" {
 				what = "changes that were refused"
 			}
 			who := r.Text("actor")
