@@ -109,8 +109,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			return transition.Done
 		}
 		if a.Kind == transition.ClusterOp && !a.Fencing() {
-			switch a.Task {
-			case "clear_failcount", "lrm_delete":
+			if a.Task == "lrm_delete" || a.Task == "clear_failcount" && l.state.Clears(a.Node, a.Resource.ID) {
 				d.Internal = append(d.Internal, command.InternalAction{Task: a.Task, Resource: a.Resource.ID, Node: a.Node})
 			}
 			if a.Task == "do_shutdown" {

@@ -17,3 +17,15 @@ func TestRedefinedAfterDemotion(t *testing.T) {
 		w.finish()
 	})
 }
+
+// TestRedefinedAfterFailure: a service has failed, and gets another definition. That clears the failure, once.
+func TestRedefinedAfterFailure(t *testing.T) {
+	scriptedOf(t, 3, func(w *world) {
+		m := w.machineByName(w.ledger.holders("db3")[0])
+		m.service("db3").broken = true
+		w.finish()
+		w.relocate(heldBy{"db3", "db3"})
+		w.finish()
+		w.fixedPoint(m)
+	})
+}

@@ -223,7 +223,7 @@ func (c *Client) state(ctx context.Context, q url.Values, stale bool, wait time.
 	if err := c.ask(ctx, api.PathState+"?"+q.Encode(), wait, &data); err != nil {
 		return nil, err
 	}
-	return command.DecodeState(data)
+	return command.DecodeShown(data)
 }
 
 // Wait fetches the state once it is newer than after, or after the wait (in whole seconds) has passed.

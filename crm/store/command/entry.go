@@ -316,15 +316,21 @@ func (s *State) Encode() ([]byte, error) {
 
 // DecodeState reads a snapshot.
 func DecodeState(data []byte) (*State, error) {
+	s, err := DecodeShown(data)
+	if err == nil && s.Feature > FeatureLevel {
+		return nil, fmt.Errorf("decode cluster state: the cluster is at feature level %d, and this build knows only %d: install the newer version again", s.Feature, FeatureLevel)
+	}
+	return s, err
+}
+
+// DecodeShown reads a state as a client gets it. That may be of a newer feature level: a client applies no entries, and passes over what it does not know.
+func DecodeShown(data []byte) (*State, error) {
 	if len(data) == 0 || data[0] != entryVersion {
 		return nil, errors.New("decode cluster state: not a snapshot of format version 1")
 	}
 	s, err := decode[State](data[1:], readStateForm)
 	if err != nil {
 		return nil, fmt.Errorf("decode cluster state: %w", err)
-	}
-	if s.Feature > FeatureLevel {
-		return nil, fmt.Errorf("decode cluster state: the cluster is at feature level %d, and this build knows only %d: install the newer version again", s.Feature, FeatureLevel)
 	}
 	if s.Document == nil {
 		return nil, errors.New("decode cluster state: no document in it")

@@ -18,9 +18,10 @@ import (
 const (
 	Level1 uint32 = 1 // the first release
 	Level2 uint32 = 2
+	Level3 uint32 = 3
 
 	// FeatureLevel is the newest level that this build can run.
-	FeatureLevel = Level2
+	FeatureLevel = Level3
 )
 
 // KindInfo is all that is to be said of a kind of entries in one place: a new kind is a constant, a body in Entry, and a

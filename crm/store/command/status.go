@@ -216,6 +216,9 @@ func (n *State) internal(ed *cib.Editor, a InternalAction) error {
 	switch a.Task {
 	case "clear_failcount":
 		clearFailures(ed, i, a.Resource, "", 0)
+		if n.Feature >= Level3 {
+			dropLastFailure(ed, i, a.Resource)
+		}
 	case "lrm_delete", "delete":
 		ed.DeleteHistory(i, a.Resource)
 	default:
@@ -224,11 +227,37 @@ func (n *State) internal(ed *cib.Editor, a InternalAction) error {
 	return nil
 }
 
-// clearFailures removes the fail counts of a resource (under any instance number) on node state i and
-// reports whether there were any. An empty operation means all.
+// dropLastFailure removes the last failure of a resource (under any instance number) from the history of node state i. While it is there
+// with other parameters than the resource has now, each decision wants it cleared (docs/policy/actions.md 9.4).
+func dropLastFailure(ed *cib.Editor, i int, resource string) {
+	last := func(op cib.HistoryOp) bool { return strings.HasSuffix(op.ID, "_last_failure_0") }
+	for _, h := range ed.State(i).History {
+		if base, _, _ := strings.Cut(h.ID, ":"); (h.ID == resource || base == resource) && slices.ContainsFunc(h.Operations, last) {
+			at := ed.History(i, h.ID, cib.ResourceHistory{ID: h.ID})
+			own := &ed.State(i).History[at]
+			own.Operations = slices.DeleteFunc(own.Operations, last)
+		}
+	}
+}
+
+// Clears reports whether clear_failcount would change anything. Below feature level 3 it leaves the last failure in the history.
+func (s *State) Clears(node, resource string) bool {
+	st := s.Document.Status.Node(node)
+	return s.Feature >= Level3 || st != nil && len(failCounts(st, resource, "", 0)) > 0
+}
+
+// clearFailures removes the fail counts of a resource on node state i and reports whether there were any.
 func clearFailures(ed *cib.Editor, i int, resource, operation string, intervalMS int64) bool {
-	var names []string
-	for _, set := range ed.State(i).Attributes {
+	names := failCounts(ed.State(i), resource, operation, intervalMS)
+	for _, name := range names {
+		ed.DeleteTransient(i, name)
+	}
+	return len(names) > 0
+}
+
+// failCounts names the attributes that count the failures of a resource (under any instance number). An empty operation means all.
+func failCounts(st *cib.NodeState, resource, operation string, intervalMS int64) (names []string) {
+	for _, set := range st.Attributes {
 		for _, p := range set.Pairs {
 			for _, prefix := range [...]string{"fail-count-", "last-failure-"} {
 				rest, ok := strings.CutPrefix(p.Name, prefix)
@@ -247,10 +276,7 @@ func clearFailures(ed *cib.Editor, i int, resource, operation string, intervalMS
 			}
 		}
 	}
-	for _, name := range names {
-		ed.DeleteTransient(i, name)
-	}
-	return len(names) > 0
+	return names
 }
 
 // results ends pending actions and records what they came to. A result of an action that is not pending
