@@ -388,7 +388,9 @@ func (s *Server) reply(w http.ResponseWriter, err error) {
 	case errors.Is(err, context.DeadlineExceeded):
 		s.fail(w, http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown,
 			Message: "no answer in time; a change may still take effect", Hint: `look at "crm cluster status", then at the configuration`})
-	case errors.Is(err, context.Canceled):
+	case errors.Is(err, context.Canceled): // the client has gone, or the daemon ends; without an answer net/http would say 200
+		s.fail(w, http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown,
+			Message: "the daemon of this node ended before it had an answer; a change may still take effect", Hint: `look at "crm cluster status", then at the configuration`})
 	default:
 		var refused *RefusedError
 		var cut *command.CutOffError
