@@ -401,6 +401,24 @@ func TestRunnerGivesNoAnswer(t *testing.T) {
 	expect(t, c, "run a.1.1.2.2.7 stop a") // now it is known to have ended
 }
 
+func TestRunnerStandsStill(t *testing.T) {
+	t.Parallel()
+	c := core(t, Config{})
+	c.Do(0, action(1, "a", "start", 0))
+	c.Do(0, action(2, "a", "stop", 0))
+	lost, _ := c.Deadline()
+	c.Tick(lost)
+	c.Ready()
+	at, _ := c.Deadline()
+	if at != lost+20*sec {
+		t.Fatalf("Deadline() = %v, want the timeout of the stop after %v", at, lost)
+	}
+	c.Tick(at)
+	expect(t, c, "result 2 stop a call 2: timed out (not run: the runner has not ended the start before it) first")
+	c.RunFinished(at+1, done("a.1.1.1.1.7", 0))
+	expect(t, c, "")
+}
+
 func TestAdopt(t *testing.T) {
 	t.Parallel()
 	c := core(t, Config{})

@@ -77,6 +77,7 @@ func (c *Core) finish(j *job, res agents.Result) {
 
 // Tick lets time pass: monitors become due, overdue runs are given up.
 func (c *Core) Tick(now identity.Instant) {
+	lost := false
 	for _, id := range sortedIDs(c.running) {
 		j := c.running[id]
 		if j.preempt <= now && !j.canceled && !j.action {
@@ -86,6 +87,20 @@ func (c *Core) Tick(now identity.Instant) {
 		if j.guard <= now && !j.lost {
 			c.giveUp(now, j)
 		}
+		lost = lost || j.lost
+	}
+	for at := 0; at < len(c.actions) && lost; {
+		j := c.actions[at]
+		if c.stuckAt(j) > now {
+			at++
+			continue
+		}
+		c.dropWaiting(j)
+		c.call++
+		if j.call = c.call; j.monitor != nil {
+			j.monitor.job, j.monitor.call = nil, j.call
+		}
+		c.timedOut(now, j, agents.Result{Reason: fmt.Sprintf("not run: the runner has not ended the %s before it", c.busy[j.resource].request.Operation)})
 	}
 	c.schedule(now)
 }
@@ -98,8 +113,22 @@ func (c *Core) giveUp(now identity.Instant, j *job) {
 		j.canceled = true
 		c.out.Cancel = append(c.out.Cancel, j.id)
 	}
-	res := agents.Result{ID: j.id, Status: agents.StatusTimeout, RC: agents.RCGeneric, ExecTime: time.Duration(now - j.started),
-		Reason: fmt.Sprintf("the runner gave no result within %v", time.Duration(j.guard-j.started))}
+	c.timedOut(now, j, agents.Result{ID: j.id, ExecTime: time.Duration(now - j.started),
+		Reason: fmt.Sprintf("the runner gave no result within %v", time.Duration(j.guard-j.started))})
+}
+
+// stuckAt is when an action fails that waits behind a run which was given up: after its own timeout. Else a runner that stands still would
+// keep a stop from ever ending, and the node from being fenced for it.
+func (c *Core) stuckAt(j *job) identity.Instant {
+	if run := c.busy[j.resource]; run != nil && run.lost {
+		return later(max(j.queued, j.after, run.guard), j.request.Timeout)
+	}
+	return never
+}
+
+// timedOut reports that a job has no result in time.
+func (c *Core) timedOut(now identity.Instant, j *job, res agents.Result) {
+	res.Status, res.RC = agents.StatusTimeout, agents.RCGeneric
 	if m := j.monitor; m != nil {
 		c.monitorResult(now, m, j, res)
 	} else if j.action {
@@ -204,8 +233,9 @@ func (c *Core) start(now identity.Instant, j *job) {
 
 // Deadline returns when Tick is needed next if nothing else happens, false if never.
 func (c *Core) Deadline() (identity.Instant, bool) {
-	next := c.due
+	next, lost := c.due, false
 	for _, j := range c.running {
+		lost = lost || j.lost
 		if !j.lost {
 			next = min(next, j.guard)
 		}
@@ -216,6 +246,9 @@ func (c *Core) Deadline() (identity.Instant, bool) {
 	for _, j := range c.actions {
 		if j.after > c.now {
 			next = min(next, j.after)
+		}
+		if lost {
+			next = min(next, c.stuckAt(j))
 		}
 	}
 	return next, next != never
