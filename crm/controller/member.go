@@ -343,6 +343,16 @@ func (m *Member) ownFencing(p command.Pending, target string, incarnation uint64
 	return p
 }
 
+// FencedAll has the successful fencings of a member that this node has not told yet count for the process that the cluster knows now.
+func (m *Member) FencedAll(target *command.Member) {
+	for i := range m.outbox {
+		if r := &m.outbox[i]; target != nil && r.Local != nil && r.Local.Task == "stonith" && r.Local.Target == target.Name && r.RC == 0 {
+			p := *r.Local
+			p.TargetIncarnation, r.Local = target.Incarnation, &p
+		}
+	}
+}
+
 // Untold reports whether a fencing that this node decided on by itself is not recorded yet. Nothing should be decided
 // before it is.
 func (m *Member) Untold() bool {

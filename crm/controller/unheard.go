@@ -6,7 +6,7 @@ import (
 	"github.com/quorate/quorate/crm/transition"
 )
 
-// hearsay is a resource that the log has as active on a node whose process the leader has not heard. After a loss of power of all machines the
+// hearsay is a resource that the log has as active on a node whose process there the leader has not heard, or knows to have ended. After a loss of power of all machines the
 // log says what ran before, until each node is back or given up. A decision believes it, and would start what needs that resource.
 type hearsay struct {
 	resource, node string
@@ -19,7 +19,7 @@ const lossDelay = 100 * time.Millisecond
 // unheard finds such resources, by their family; nil = there are none.
 func (l *Leader) unheard() (families map[string][]hearsay) {
 	for _, v := range l.view {
-		if v.Reachable || !v.Cut && (v.ComesBy == 0 || v.Incarnation != 0 && v.ComesBy <= l.now) {
+		if v.Reachable || !v.Cut && v.ComesBy == 0 && v.Incarnation == 0 {
 			continue
 		}
 		m, st := l.state.Member(v.Name), l.state.Document.Status.Node(v.Name)
@@ -46,7 +46,7 @@ func (w *walker) reliesOnHearsay(a *transition.Action) bool {
 	}
 	for _, h := range w.unheard[w.l.family(a.Resource.ID)] {
 		if h.resource != familyName(a.Resource.ID) {
-			w.deferUntil(a, h.until, WaitsForMembers, h.resource+" was last known to run on "+h.node+", which has not been heard since "+w.l.cfg.Node+" was started",
+			w.deferUntil(a, h.until, WaitsForMembers, h.resource+" was last known to run on "+h.node+", which has not joined since it or "+w.l.cfg.Node+" was started",
 				h.node+" joins, or is fenced when the time is over")
 			return true
 		}

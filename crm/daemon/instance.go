@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/crm/version"
+	"github.com/quorate/quorate/fencing/watchdog"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/transport"
 	"github.com/quorate/quorate/transport/keyring"
@@ -128,17 +129,21 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	if err != nil {
 		return nil, err
 	}
+	mark, resumes, err := takeResumeMark(p, fmt.Sprint(ident.ClusterID, "/", ident.RaftID), watchdog.Now())
+	if err != nil {
+		return nil, err
+	}
 	began := time.Now() // not of the process, which may have waited long for somebody to have it join: the node would take that for a pause
 	n, err := node.New(node.Config{
 		Name: d.name, NodeID: ident.NodeID, RaftID: ident.RaftID, Incarnation: incarnation, Boot: bootID(),
 		Storage: rlog, State: state, Replica: replica.Config{Retired: ident.Retired, Doubted: rlog.Doubted()}, Known: known.members, KnownLinks: known.links,
-		Watchdog: cfg.Watchdog.time, SharedDisk: cfg.Watchdog.Disk != "",
+		Watchdog: cfg.Watchdog.time, SharedDisk: cfg.Watchdog.Disk != "", Resumes: resumes,
 	}, 0, began)
 	if err != nil {
 		return nil, err
 	}
 	d.loop = newLoop(n, rlog, d.log, began)
-	d.loop.run, d.loop.incarnation, d.loop.name = client, incarnation, d.name
+	d.loop.run, d.loop.incarnation, d.loop.name, d.loop.resume = client, incarnation, d.name, mark
 	d.loop.renamed = func(s *command.State) error { return own.check(p, s, uint16(ident.NodeID)) }
 	d.events = newEvents(n.State())
 	d.loop.onStates = d.events.applied

@@ -100,6 +100,7 @@ type loop struct {
 	restedAt   uint64 // revision of the configuration that rest goes by
 
 	attributes convoy
+	resume     resumeMark
 
 	mu    sync.Mutex // guards what follows
 	state *command.State
@@ -145,8 +146,13 @@ func (l *loop) post(f func()) bool {
 }
 
 // Run works until ctx ends, the node has left, or storage fails.
-func (l *loop) Run(ctx context.Context) error {
+func (l *loop) Run(ctx context.Context) (err error) {
 	defer close(l.quit)
+	defer func() {
+		if stays := l.mark(true); stays != nil {
+			err = errors.Join(err, stays)
+		}
+	}()
 	ctx, cancel := context.WithCancel(ctx)
 	var group sync.WaitGroup
 	saves := make(chan replica.Save, 1)
@@ -291,6 +297,9 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 	l.bystanders.work(l.now(), l.atWork())
 	for l.n.HasReady() {
 		out := l.n.Ready()
+		if err := l.mark(out.Err != nil); err != nil {
+			return errors.Join(out.Err, err)
+		}
 		if errors.Is(out.Err, node.ErrStorageHangs) {
 			// What waits for the disk would be waited for. The next process finds out whether it answers again.
 			l.hc.Error("this process ends", "error", out.Err)

@@ -268,7 +268,8 @@ func makeFolders(p Paths, cred *subprocess.Credential) error {
 		mode fs.FileMode
 		node bool
 	}
-	folders := []folder{{p.Etc, 0o755, false}, {p.Var, 0o755, false}, {p.Run, 0o755, false}, {p.runnerDir(), 0o700, false}, {p.nodeDir(), 0o700, true}}
+	folders := []folder{{p.Etc, 0o755, false}, {p.Var, 0o755, false}, {p.Run, 0o755, false}, {p.runnerDir(), 0o700, false}, {p.nodeDir(), 0o700, true},
+		{p.nodeRunDir(), 0o700, true}}
 	if dir := p.agentState(); dir != "" {
 		folders = append(folders, folder{dir, 0o755, false})
 	}

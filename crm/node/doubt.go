@@ -54,10 +54,20 @@ func (f *fencer) lives(o *fenceOrder, a *fencing.Answer) bool {
 	switch {
 	case !here(p.State) && p.State != membership.Cut, p.Incarnation != o.running:
 		return false
-	case len(a.Unverified) > 0, p.Cause == membership.HeardElsewhere:
+	case slices.Equal(a.Devices, []string{watchdogID}) && f.booted(o.p.Target, &p):
+		return false // it feeds its watchdog while it waits to join, and would never fall silent
+	case p.Cause == membership.HeardElsewhere:
+		return p.Losses == o.losses // the others do not say which process they hear: after a silence it may be that of the next boot
+	case len(a.Unverified) > 0:
 		return true
 	}
 	return slices.ContainsFunc(p.Links, func(l membership.LinkView) bool { return f.n.now.Sub(l.Heard) < doubtBeats*f.n.mem.timing.Interval })
+}
+
+// booted reports whether a member says that its machine has booted since the cluster gave it anything to run.
+func (f *fencer) booted(name string, p *membership.NodeView) bool {
+	mem := f.n.con.state.Member(name)
+	return mem != nil && mem.Boot != "" && p.Boot != "" && p.Boot != mem.Boot
 }
 
 // dark is how long a target that is heard stays off: one that is back sooner would join before its fencing is told.
@@ -65,7 +75,11 @@ func (f *fencer) dark(o *fenceOrder) time.Duration {
 	if !f.lives(o, &fencing.Answer{}) {
 		return 0
 	}
-	return doubtBeats*f.n.mem.timing.Interval + doubtPause
+	dark := doubtBeats*f.n.mem.timing.Interval + doubtPause
+	if f.peer(o.p.Target).Cause == membership.HeardElsewhere {
+		dark += f.n.mem.timing.Dead // until the others call it silent
+	}
+	return dark
 }
 
 // doubting reports whether a device has said that a node is off, and only its silence is waited for.

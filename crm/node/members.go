@@ -398,7 +398,7 @@ func (m *members) look() []controller.NodeView {
 	for i := range v.Members {
 		p := &v.Members[i]
 		lost := p.State == membership.Lost || p.State == membership.Cut && p.Cause == membership.Stalled || slices.Contains(v.Isolate, p.Node) ||
-			p.State == membership.Unknown && m.n.now >= max(m.began.Add(graceUnheard), p.Since.Add(graceNewPeer))
+			p.State == membership.Unknown && m.n.now >= max(m.began.Add(graceUnheard), p.Since.Add(graceNewPeer)) || m.leftUnadmitted(p)
 		// A process joins only after raft has its node for a member, and has heard it: the document must not show that it is there before
 		// its log shows that it was not (see votes.seenAll).
 		raft := m.raftID(p.Node)
@@ -407,7 +407,7 @@ func (m *members) look() []controller.NodeView {
 			comesBy = time.Duration(m.began.Add(graceUnheard))
 		}
 		out = append(out, controller.NodeView{ComesBy: comesBy, Name: m.names[p.Node], Reachable: here(p.State) && !lost && m.n.votes.knows(raft) && !m.part.fresh[raft], Lost: lost,
-			Left: p.State == membership.Left, Leaving: p.Leaving, Incarnation: uint64(p.Incarnation), Boot: p.Boot,
+			Left: p.State == membership.Left && !lost, Leaving: p.Leaving, Incarnation: uint64(p.Incarnation), Boot: p.Boot,
 			Cut: p.State == membership.Cut, Feature: m.levels[p.Node]})
 	}
 	for i := range out {
@@ -415,6 +415,16 @@ func (m *members) look() []controller.NodeView {
 		v.Reachable = v.Reachable && !m.n.self.awaits(v.Name, v.Incarnation, v.Boot)
 	}
 	return out
+}
+
+// leftUnadmitted reports whether a goodbye came from another process than the one that the log counts on. It says nothing of what that one ran,
+// and nothing more will be heard. A new leader first waits for a newer process that it may have missed.
+func (m *members) leftUnadmitted(p *membership.NodeView) bool {
+	if p.State != membership.Left || m.n.now < max(p.Since, m.n.health.leading).Add(graceNewPeer) {
+		return false
+	}
+	mem := m.n.con.state.MemberByID(uint16(p.Node))
+	return mem != nil && mem.Online && mem.Incarnation != uint64(p.Incarnation)
 }
 
 // askAgain is how long a node waits for an election to end before it takes part in the next.

@@ -60,6 +60,8 @@ type Config struct {
 	Watchdog time.Duration
 	// SharedDisk says that others end this node by a message on a shared disk, and not by waiting.
 	SharedDisk bool
+	// Resumes says that the process before this one ended less than ResumeWithin ago, in this boot, and was Resumable then.
+	Resumes bool
 	// MaxParallel bounds the agents that run at a time; 0 = the executor's default.
 	MaxParallel int
 }

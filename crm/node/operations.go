@@ -50,7 +50,7 @@ func (n *Node) sendResults() {
 			n.resendAt = n.now.Add(resendAfter)
 		}
 	}
-	if n.con.role.Leader == 0 || n.gathers() {
+	if n.con.role.Leader == 0 || n.votes.outlived != "" || n.gathers() {
 		return
 	}
 	list := n.member.Results()

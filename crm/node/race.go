@@ -18,6 +18,8 @@ const (
 	// longestHold is when, after the dead time, one of two voters begins to stop its services unless its fencing is under way in the usual
 	// time or has succeeded. So by default a node without quorum runs nothing 15 s after the cut.
 	longestHold = 11 * time.Second
+	// searchTime is how much earlier a new process begins: it has to find its services first.
+	searchTime = 2 * time.Second
 	// reunion is the time for an election when the other one is back before its fencing has ended.
 	reunion = time.Second
 )
@@ -32,6 +34,9 @@ type hold struct {
 func (v *votes) holdServices(leaderHeard bool) membership.Instant {
 	n, h := v.n, &v.hold
 	limit := h.contact.Add(n.mem.timing.Dead + longestHold)
+	if h.contact == 0 {
+		limit = limit.Add(-searchTime)
+	}
 	switch {
 	case leaderHeard:
 		h.until = 0
@@ -43,8 +48,10 @@ func (v *votes) holdServices(leaderHeard bool) membership.Instant {
 			h.until = min(h.until, limit)
 		}
 	case v.decision.Reason == quorum.Survivor, v.taking, len(v.conf.Voters) != 2: // it has won, and is about to lead
+	case v.majority() && n.now < limit: // the other one is heard, and may come back to the log or turn out to be stalled
+		h.until = limit
 	case v.majority():
-		h.until = min(h.until, max(limit, n.now.Add(reunion)))
+		h.until = min(h.until, n.now.Add(reunion))
 	default:
 		h.until = min(h.until, limit)
 	}

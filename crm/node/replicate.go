@@ -243,6 +243,7 @@ func (n *Node) role(r *replica.Role) {
 	}
 	switch {
 	case r.Acting && (n.leader == nil || r.Term != was.Term):
+		n.votes.leads()
 		n.leader = controller.NewLeader(controller.LeaderConfig{Node: n.cfg.Name, Fencer: n.fences.choose},
 			r.Term, time.Duration(n.now))
 		n.leader.Applied(n.con.state, nil)

@@ -109,7 +109,7 @@ func (g *selfFence) tick() {
 // meanwhile, and it needs none: nobody waits for the watchdog of one of two (fencing.Order.Alone).
 func (g *selfFence) contends() bool {
 	n := g.n
-	return g.armed && !n.cfg.SharedDisk && n.votes.oneOfTwo(n.cfg.Name) && n.votes.missesNothing() && !n.votes.majority() && len(n.fences.devices) > 0
+	return (g.armed || n.votes.resumed) && !n.cfg.SharedDisk && n.votes.oneOfTwo(n.cfg.Name) && n.votes.missesNothing() && !n.votes.majority() && len(n.fences.devices) > 0
 }
 
 func (g *selfFence) nextTick() membership.Instant {

@@ -25,6 +25,7 @@ type votes struct {
 	// seenAll: under the configuration of conf this process was caught up with the leader while all voters were
 	// there. Until then its log may lack what a former survivor has committed.
 	seenAll bool
+	resumed bool // it has that from the process before it
 	// unsettled: a change of the voters is in the log and not applied. The others may have applied it and gone on without
 	// this node, so that seenAll is worth nothing until the outcome is known.
 	unsettled bool
@@ -39,6 +40,7 @@ type votes struct {
 	retryAt   membership.Instant // for the next order after one that failed
 	trouble   string             // why the last order came to nothing
 	taking    bool               // the replica is becoming the only voter
+	outlived  string             // the voter by whose fencing it does, until this node leads
 	goBy      membership.Instant // when this node leaves without having given up its vote
 }
 
@@ -55,7 +57,7 @@ type order struct {
 	at      membership.Instant     // when it is to begin
 	longer  time.Duration          // by which at is put off when it has come, unless the target is off
 	looks   []string               // runs that ask whether it is
-	untried bool                   // it waits out timing.FirstHeadStart
+	untried bool                   // it waits out timing.FirstHeadStart, or is last in line
 	yields  bool                   // it waits for nothing but a head start that may outlast the quorum timeout
 	asked   *controller.Question   // what the policy says to it; nil = not asked yet
 	pending *command.Pending       // set once it has begun
@@ -141,7 +143,8 @@ func (v *votes) reconfigured() {
 // forget resets seenAll when the voters change: former voters may have committed entries without this node.
 // A node that was the only voter has all entries, and keeps it.
 func (v *votes) forget() {
-	v.seenAll = len(v.conf.Voters) == 1 && v.conf.Voters[0] == v.n.cfg.RaftID && len(v.conf.Outgoing) == 0
+	v.resumed = v.resumes()
+	v.seenAll = v.resumed || len(v.conf.Voters) == 1 && v.conf.Voters[0] == v.n.cfg.RaftID && len(v.conf.Outgoing) == 0
 	v.n.con.stale()
 }
 
@@ -322,7 +325,7 @@ func (v *votes) ordered(id command.ActionID) bool {
 func (v *votes) fence(id membership.RaftID) {
 	n := v.n
 	if v.order == nil {
-		if n.now < v.retryAt || !n.started || n.fences.doubting(n.nameOf(id)) {
+		if n.now < v.retryAt || !n.started && !v.resumed || n.fences.doubting(n.nameOf(id)) {
 			return
 		}
 		if v.order = v.due(id); v.order == nil {
@@ -371,11 +374,15 @@ func (v *votes) due(id membership.RaftID) *order {
 		return nil
 	}
 	o := &order{target: id, running: p.Incarnation, at: n.now}
-	switch p.State {
-	case membership.Lost:
-	case membership.Cut:
+	switch {
+	case p.State == membership.Cut && p.Cause == membership.Stalled:
+		return o // it has had its time, and fences nobody (yields)
+	case !here(p.State) && n.con.lastLeader == 0:
+		o.at, o.longer, o.untried, o.yields = o.at.Add(timing.LeastHeadStart), v.lastInLine(id)-timing.LeastHeadStart, true, true
+		return o
+	case p.State == membership.Cut:
 		o.at = max(o.at, p.Since.Add(membership.Patience))
-	default:
+	case p.State != membership.Lost:
 		return nil
 	}
 	if n.con.lastLeader != n.cfg.RaftID {
@@ -421,6 +428,9 @@ func (v *votes) takeOver() {
 		return // asked again at the next input
 	}
 	v.taking = true
+	for id := range v.fenced {
+		v.outlived = v.n.nameOf(id)
+	}
 	v.n.note(Warn, "this node goes on as the only voter", "former voters", len(v.conf.Voters))
 }
 
@@ -431,6 +441,15 @@ func (v *votes) saved() {
 		clear(v.restated)
 		v.reconfigured()
 		v.n.mem.configure()
+	}
+}
+
+// leads tells that this node has begun to lead. If it is as the survivor, it has applied what its log held uncommitted. That may have
+// admitted a process of the other one, which the fencing has ended as well.
+func (v *votes) leads() {
+	if v.outlived != "" {
+		v.n.member.FencedAll(v.n.con.state.Member(v.outlived))
+		v.outlived = ""
 	}
 }
 

@@ -181,7 +181,7 @@ func (m *machine) service(name string) *service {
 // run carries out a request of the node process.
 func (m *machine) run(p *process, req agents.Request) {
 	w := m.w
-	if !m.on {
+	if !m.on || m.frozen {
 		return
 	}
 	if old := m.runs[req.ID]; old != nil {
@@ -372,7 +372,7 @@ func (m *machine) finish(r *run, status agents.Status, rc agents.ExitCode) {
 // report hands a result to the present node process; without one it waits in the runner.
 func (m *machine) report(r *run) {
 	p := m.proc
-	if p == nil || r.gone || r.result == nil {
+	if p == nil || m.frozen || r.gone || r.result == nil {
 		return
 	}
 	res := *r.result

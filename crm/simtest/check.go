@@ -98,7 +98,9 @@ func (c *checker) process(p *process) {
 	p.fresh = fresh
 	if fresh && !p.joined {
 		mem := s.Member(p.m.name)
-		p.joined = mem != nil && mem.Incarnation == uint64(p.inc)
+		if p.joined = mem != nil && mem.Incarnation == uint64(p.inc); p.joined {
+			p.m.joinedIn = p.m.boot
+		}
 	}
 	role := p.n.Role()
 	if role.Acting && role.Term != p.led {
@@ -207,8 +209,8 @@ func (c *checker) started(p *process, req agents.Request) {
 		case !p.n.Alone():
 		case len(p.n.Members().Voters) != 2: // one of two voters may, also where others have been lost before
 			w.violate("I7", "%s fences %s while it is alone", p.m.name, req.Params["plug"])
-		case !p.joined:
-			w.violate("I7", "%s fences %s, but has not been together with it since it started", p.m.name, req.Params["plug"])
+		case p.m.joinedIn != p.m.boot:
+			w.violate("I7", "%s fences %s, but has not been together with it since it booted", p.m.name, req.Params["plug"])
 		}
 	}
 	run := splitID(req.ID)

@@ -40,8 +40,10 @@ func (p *process) saveFailed() {
 	m := p.m
 	m.w.tell("%s cannot save", m.name)
 	m.w.hit("save failed")
+	m.resumable = 0
 	m.kill(true)
-	m.restart(m.w.between(500*time.Millisecond, 2*time.Second))
+	m.failures++
+	m.restart(m.w.between(0, 50*time.Millisecond) + min(100*time.Millisecond<<min(m.failures, 7), 10*time.Second)) // as the runner does
 }
 
 // A disk that has lost what its node had confirmed is a fault that raft survives once at a time, and while a majority of the

@@ -93,6 +93,9 @@ func (w *world) heal() {
 	for _, m := range w.machines {
 		m.fsync, m.diskFails, m.hangs = usualFsync, false, false
 		m.setApart(false, false)
+		if m.noPower, m.noProcess = false, false; m.frozen {
+			m.powerOff("somebody resets it")
+		}
 		for _, name := range sortedServices(m) {
 			m.services[name].noStart, m.services[name].noStop = false, false
 		}

@@ -21,7 +21,7 @@ const hoursVariable = "QUORATE_SIMTEST_HOURS"
 // long is the configuration of a seed in long runs: an hour, and every third has two nodes.
 func long(seed uint64) Config {
 	cfg := usual(seed)
-	cfg.Long = time.Hour
+	cfg.Long, cfg.Lasting = time.Hour, true
 	if seed%3 == 0 {
 		cfg.Nodes = 2
 	}

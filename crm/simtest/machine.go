@@ -30,11 +30,13 @@ type machine struct {
 	witness bool
 	joins   int // how often it became a new member
 
-	on      bool
-	noPower bool // it cannot be switched on
-	boot    int  // counts starts of the machine
-	lives   int  // counts starts of the node process
+	on        bool
+	noPower   bool // it cannot be switched on
+	noProcess bool // no node process is started on it
+	boot      int  // counts starts of the machine
+	lives     int  // counts starts of the node process
 
+	joinedIn  int // the boot in which a process of it has joined last
 	livesDark int // lives at the last blackout
 	proc      *process
 	clock     time.Duration // wall clock minus that of the world
@@ -48,6 +50,8 @@ type machine struct {
 	fsync     time.Duration // of the disk, at most
 	diskFails bool          // saves come to an error
 	hangs     bool          // saves do not come to an end
+	failures  int           // of saves, since one went well
+	frozen    bool          // its runner stands still
 	diskLost  bool          // the disk has lost what was on it, and the node is no full member again yet
 	replacing bool          // an administrator is making it a new member
 
@@ -55,6 +59,8 @@ type machine struct {
 	started  map[string]agents.Start // what the runner remembers, by resource
 	runs     map[string]*run         // of the runner, by id
 	runOrder []string
+
+	resumable time.Duration // when its process was seen to be node.Resumable last; 0 = it was not
 
 	slot      slot
 	feedUntil time.Duration // until when the runner feeds the watchdog, by the clock of the machine
@@ -167,14 +173,14 @@ func (m *machine) powerOff(why string) {
 		}
 	}
 	m.runs, m.runOrder, m.started = map[string]*run{}, nil, map[string]agents.Start{}
-	m.fed, m.hangs = 0, false
+	m.fed, m.hangs, m.frozen, m.resumable = 0, false, false, 0
 	m.w.ledger.down(m)
 }
 
 // start starts the node process, if there is a log to start from.
 func (m *machine) start() {
 	w := m.w
-	if !m.on || m.proc != nil || m.raft == 0 {
+	if !m.on || m.proc != nil || m.raft == 0 || m.noProcess {
 		return
 	}
 	log, err := m.disk.Open()
@@ -203,6 +209,7 @@ func (m *machine) start() {
 	n, err := node.New(node.Config{
 		Name: m.name, NodeID: m.id, RaftID: m.raft, Incarnation: p.inc, Boot: fmt.Sprintf("%s-%d", m.name, m.boot),
 		Storage: log, State: state, Replica: settings, Known: m.known, KnownLinks: linkNames[:], Watchdog: w.power.watchdog(), SharedDisk: w.power.kind == fenceDisk,
+		Resumes: m.resumable != 0 && w.now < m.resumable+node.ResumeWithin,
 	}, 0, p.wall())
 	if err != nil {
 		w.violate("contract", "%s: start: %v", m.name, err)
@@ -416,6 +423,9 @@ func (p *process) streamUp(peer *machine, l membership.LinkID, hello func() repl
 // output carries out one output of the node.
 func (p *process) output(out node.Output) {
 	w, m := p.m.w, p.m
+	if m.resumable = 0; out.Err == nil && p.n.Resumable() {
+		m.resumable = w.now
+	}
 	if errors.Is(out.Err, node.ErrStorageHangs) && p.hung {
 		w.tell("%s: %v", m.name, out.Err)
 		m.kill(true) // the next process hangs, too, when it opens the log
@@ -557,7 +567,7 @@ func (p *process) save(s replica.Save) {
 			w.violate("contract", "%s: save: %v", p.m.name, err)
 			return
 		}
-		p.saving = false
+		p.saving, p.m.failures = false, 0
 		p.input(func() {
 			if err := p.n.Saved(p.now(), p.wall()); err != nil {
 				w.violate("contract", "%s: saved: %v", p.m.name, err)

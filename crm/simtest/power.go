@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,6 +34,7 @@ type powerSwitch struct {
 	lies   bool // the next cuts are confirmed, and not made
 	astray bool // with lies: it switches plugs of nobody, and says of them that they are off
 	slow   time.Duration
+	boots  time.Duration // how long a machine takes that is given power again; 0 = some seconds
 	log    []fencing
 }
 
@@ -173,7 +175,9 @@ func (s *powerSwitch) run(m *machine, r *run) {
 				s.back(t)
 			}
 		case req.Operation == agents.OpList:
-			r.output = "n1,\nn2,\nn3,\nn4,\nn5,\n"
+			for _, t := range w.machines {
+				r.output += t.name + ",\n"
+			}
 			w.hit("fence device asked")
 		case req.Operation == agents.OpStatus:
 			w.hit("fence device asked")
@@ -208,9 +212,12 @@ func (s *powerSwitch) early(m *machine, target string) {
 // back gives a machine power again; it takes a while to boot.
 func (s *powerSwitch) back(t *machine) {
 	boot := t.boot
-	s.w.after(s.w.between(3*time.Second, 8*time.Second), func() {
-		if t.boot == boot {
-			t.powerOn()
+	s.w.after(cmp.Or(s.boots, s.w.between(3*time.Second, 8*time.Second)), func() {
+		if t.boot != boot {
+			return
+		}
+		if t.powerOn(); s.boots != 0 {
+			t.start()
 		}
 	})
 }
@@ -226,8 +233,8 @@ func (s *powerSwitch) twice(m *machine, r *run) {
 		}
 		t := s.w.machineByName(r.req.Params["plug"])
 		done := old.result != nil && old.result.RC == agents.RCOK && old.result.Status == agents.StatusDone
-		if done && t != nil && !t.on && len(m.proc.n.Members().Voters) == 2 && strings.HasPrefix(r.id, "fence:0.") {
-			continue // one of two goes on alone by a proof of its own only, and the target has no power to lose
+		if done && len(m.proc.n.Members().Voters) == 2 && strings.HasPrefix(r.id, "fence:0.") {
+			continue // one of two goes on alone by a proof of its own process only, and the target has nothing to lose but its boot
 		}
 		if (old.result == nil || done) && t != nil && t.proc == nil {
 			s.w.violate("I13", "%s asks the switch to cut %s by %s, and %s of its earlier process does or did so", m.name, t.name, r.id, old.id)

@@ -35,6 +35,7 @@ package simtest
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -58,6 +59,8 @@ type Config struct {
 	Faults, Settle time.Duration
 	// Long, when not 0, is a time with single faults minutes apart; those of Faults come as a storm somewhere in it.
 	Long time.Duration
+	// Lasting has the faults followed by some that strike one machine and stay.
+	Lasting bool
 	// Only, when not empty, restricts the faults to those with these names; Keep, when not nil, to those with these numbers
 	// in the schedule that the other fields give.
 	Only []string
@@ -184,7 +187,9 @@ func (w *world) scenario() {
 		cfg.script(w)
 	case cfg.Faults > 0:
 		w.checks.calm = false
-		w.faults()
+		if w.faults(); cfg.Lasting && w.err == nil {
+			w.lasting()
+		}
 	default:
 		w.peace(w.now + 20*time.Second)
 	}
@@ -202,12 +207,12 @@ func (w *world) scenario() {
 		return
 	}
 	w.finalState()
-	// At rest it stays at rest: what would still happen now would happen for ever.
-	index, fences := w.machines[0].proc.n.State().Index, len(w.power.log)
+	// At rest it stays at rest: what would still happen now would happen for ever. Only a witness gets its vote as late as a minute after it came.
+	index, fences, voters := w.machines[0].proc.n.State().Index, len(w.power.log), w.voters()
 	if !w.run(max(w.now+quiet, minLength)) {
 		return
 	}
-	if s := w.machines[0].proc.n.State(); s.Index != index || len(w.power.log) != fences {
+	if s := w.machines[0].proc.n.State(); s.Index != index && slices.Equal(voters, w.voters()) || len(w.power.log) != fences {
 		w.violate("I9", "the cluster was at rest at index %d and went on by itself to %d", index, s.Index)
 	}
 }

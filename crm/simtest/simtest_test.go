@@ -27,6 +27,7 @@ var (
 	nodesFlag = flag.Int("nodes", 0, "with -seed or -many: the number of nodes (0 = 3 or 5, by the seed)")
 	keepFlag  = flag.String("keep", "", "with -seed: only the faults with these numbers, such as 3,7 (- = none)")
 	longFlag  = flag.Bool("long", false, "with -seed or -many: runs of an hour, as make sim has them")
+	briefFlag = flag.Bool("brief", false, "with -seed or -many: few faults that end, and then some that stay")
 	manyFlag  = flag.Uint64("many", 0, "survey so many seeds, once each, and count what broke")
 )
 
@@ -59,11 +60,18 @@ func usual(seed uint64) Config {
 	return Config{Seed: seed, Faults: 65 * time.Second}
 }
 
+// brief is the configuration of a seed with a few faults that end, and then some that stay.
+func brief(seed uint64) Config {
+	return Config{Seed: seed, Nodes: 2 + int(seed%4), Faults: 5 * time.Second, Lasting: true}
+}
+
 // chosen is the configuration of a seed as the flags have it.
 func chosen(seed uint64) Config {
 	cfg := usual(seed)
 	if *longFlag {
 		cfg = long(seed)
+	} else if *briefFlag {
+		cfg = brief(seed)
 	}
 	if *nodesFlag != 0 {
 		cfg.Nodes = *nodesFlag
@@ -82,8 +90,8 @@ func fail(t *testing.T, r *Report, cfg Config) {
 	}
 	first := r.Err
 	cfg, r = Shrink(cfg, r, shrinkTries, func(c Config) *Report { return simulate(t, c) })
-	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/simtest -run 'TestSeed$' -seed %d -nodes %d -long=%v -keep %s",
-		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, cfg.Long > 0, keepText(cfg.Keep))
+	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/simtest -run 'TestSeed$' -seed %d -nodes %d -long=%v -brief=%v -keep %s",
+		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, cfg.Long > 0, cfg.Long == 0 && cfg.Lasting, keepText(cfg.Keep))
 }
 
 // keepText and keepList are the two forms of the flag -keep.

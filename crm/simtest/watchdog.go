@@ -52,7 +52,7 @@ func (m *machine) watch(boot int) {
 		return
 	}
 	ends := m.lookAtSlot()
-	if w.now < max(m.feedUntil, m.slot.allowed) {
+	if w.now < max(m.feedUntil, m.slot.allowed) && !m.frozen {
 		m.fed = w.now
 	}
 	expires := watchdogTime + watchdogTime/1e6*time.Duration(m.drift)

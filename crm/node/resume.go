@@ -1,0 +1,37 @@
+package node
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/membership"
+)
+
+// One of two voters that starts alone waits: the other one may have fenced it, or heard its goodbye, and gone on. Neither has happened to a
+// machine that has not booted and whose node process was killed a moment ago. So the next process there knows what that one knew, that its
+// log misses nothing, and may fence the other voter.
+
+// ResumeWithin bounds the time between the two processes. After a longer one an administrator may have vouched for this node as down.
+const ResumeWithin = 10 * time.Second
+
+// Resumable reports whether the next process may be told Config.Resumes if this one is killed now. That it is not so any more must be
+// noted before an Output is carried out, and when the process ends by itself.
+func (n *Node) Resumable() bool {
+	return len(n.votes.conf.Voters) == 2 && n.votes.missesNothing() && !n.leaving
+}
+
+// resumes reports whether this process still goes by what the one before it knew: the voters are as it has left them.
+func (v *votes) resumes() bool {
+	n := v.n
+	return n.cfg.Resumes && !n.cfg.Replica.Doubted && n.con.state.Index <= n.replayTo && slices.Contains(n.con.rep.Members().Voters, n.cfg.RaftID)
+}
+
+// lastInLine is how long a process that has known no leader waits before it fences the other voter, unless that one is off. It cannot tell
+// who has the head start, so the other one gets the time for its own and for its fencing. If both are new, the lower number goes first.
+func (v *votes) lastInLine(other membership.RaftID) time.Duration {
+	turns := time.Duration(2)
+	if other < v.n.cfg.RaftID {
+		turns++
+	}
+	return membership.Patience + turns*v.n.fences.headStart(v.trouble == "")
+}
