@@ -76,6 +76,7 @@ type peer struct {
 	applied uint64
 
 	everHeard bool // by this process
+	unbroken  bool // it was not lost since it was heard here last
 	twoWay    bool // heard us in its present incarnation
 	oneWay    bool
 	oneWayAt  Instant // since when, valid with oneWay

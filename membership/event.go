@@ -206,6 +206,8 @@ type NodeView struct {
 	Applied uint64
 	// Losses is how often it was lost since this process started.
 	Losses int
+	// Unbroken says that it was heard here, and has not been lost since. Only then is a peer that others hear known to run as Incarnation.
+	Unbroken bool
 	// Stream: a stream to it is open.
 	Stream bool
 	// Closed: its machine has closed the last stream, and nothing was heard since: the process has ended.

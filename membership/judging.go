@@ -137,7 +137,7 @@ func (c *Core) conclude(p *peer) {
 		p.since = c.now
 		if s == Lost {
 			p.losses++
-			p.twoWay = false
+			p.twoWay, p.unbroken = false, false
 		}
 		c.dirty = true
 	}

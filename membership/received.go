@@ -87,7 +87,7 @@ func (c *Core) ReceiveHeartbeat(from NodeID, l LinkID, payload []byte, now Insta
 	if !ls.link.Receive(h.seq, c.now) {
 		return nil
 	}
-	p.lastHeard = c.now
+	p.lastHeard, p.unbroken = c.now, true
 	c.join()
 	// The first heartbeat on a link that was called dead does not make the link alive again. A peer that was never
 	// heard stays unknown until one is: that it begins to be heard must not make it lost.

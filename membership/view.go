@@ -15,7 +15,7 @@ func (c *Core) View() View {
 			Node: p.id, State: p.state, Cause: p.cause, Since: p.since,
 			Incarnation: p.incarnation, Boot: p.boot,
 			Leaving: p.flags&flagLeaving != 0, Quorate: p.flags&flagQuorate != 0, Leader: p.leader, Applied: p.applied,
-			Losses: p.losses, Stream: p.streams != 0, Closed: p.reset, HearsUs: c.hearsUs(p), Route: p.route, HasRoute: p.hasRoute,
+			Losses: p.losses, Unbroken: p.unbroken, Stream: p.streams != 0, Closed: p.reset, HearsUs: c.hearsUs(p), Route: p.route, HasRoute: p.hasRoute,
 		}
 		for _, l := range p.used {
 			links = append(links, LinkView{Link: l, State: p.links[l].link.State(), Quality: p.links[l].link.Quality(), Heard: p.links[l].link.Heard()})

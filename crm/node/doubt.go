@@ -57,7 +57,7 @@ func (f *fencer) lives(o *fenceOrder, a *fencing.Answer) bool {
 	case slices.Equal(a.Devices, []string{watchdogID}) && f.booted(o.p.Target, &p):
 		return false // it feeds its watchdog while it waits to join, and would never fall silent
 	case p.Cause == membership.HeardElsewhere:
-		return p.Losses == o.losses // the others do not say which process they hear: after a silence it may be that of the next boot
+		return p.Unbroken // the others do not say which process they hear: after a silence it may be that of the next boot
 	case len(a.Unverified) > 0:
 		return true
 	}

@@ -55,7 +55,6 @@ type fencer struct {
 type fenceOrder struct {
 	p         command.Pending
 	running   membership.Incarnation // of the target when it was handed over
-	losses    int                    // how often it had been lost by then
 	begun     bool                   // handed to the core
 	cancelled bool                   // nobody waits for it any more
 	contact   []command.Contact      // with the target, when it was handed over
@@ -242,8 +241,7 @@ func (f *fencer) do(p command.Pending) {
 		return
 	}
 	f.n.note(Warn, "fencing", "target", p.Target, "action", p.FenceOp, "reason", p.Reason)
-	target := f.peer(p.Target)
-	f.orders[id] = &fenceOrder{p: p, running: target.Incarnation, losses: target.Losses, contact: f.n.mem.contact(p.Target)}
+	f.orders[id] = &fenceOrder{p: p, running: f.peer(p.Target).Incarnation, contact: f.n.mem.contact(p.Target)}
 	f.learn()
 	f.begin()
 }

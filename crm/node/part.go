@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/crm/store/replica"
@@ -15,7 +16,8 @@ type part struct {
 	heard map[membership.RaftID]membership.Instant // newest message of raft, or stream
 	said  map[membership.RaftID]membership.Instant // newest message of raft
 	since membership.Instant                       // from when silence counts: this node leads, and was not paused itself
-	leads bool
+	leads bool                                     // or judges like one that does
+	term  uint64                                   // in which it led last
 	// fresh are processes of members that have not spoken yet. They do not join before: what takes no part gets nothing to do.
 	fresh map[membership.RaftID]bool
 }
@@ -84,21 +86,27 @@ func (m *members) followed() bool {
 	return count >= quorum.Needed(len(voters))
 }
 
-// judge tells membership who takes no part, while this node leads.
+// judge tells membership who takes no part, while this node leads. One of two voters also does so while nobody leads: both call for
+// elections then, and without the other there will be none.
 func (m *members) judge() {
-	leads := m.n.con.role.State == replica.Leader
-	if leads && !m.part.leads {
+	role, votes := m.n.con.role, &m.n.votes
+	leads := role.State == replica.Leader || role.Leader == 0 && len(votes.conf.Voters) == 2 && votes.missesNothing()
+	if elected := role.State == replica.Leader && role.Term != m.part.term; elected || leads && !m.part.leads {
 		m.part.since = m.n.now
+	}
+	if role.State == replica.Leader {
+		m.part.term = role.Term
 	}
 	if !leads && !m.part.leads {
 		return
 	}
 	m.part.leads = leads
-	conf := &m.n.votes.conf
+	conf := &votes.conf
 	for _, list := range [][]membership.RaftID{conf.Voters, conf.Learners} {
 		for _, id := range list {
 			if id != m.n.cfg.RaftID {
-				m.core.SetPart(m.nodeID(id), !leads || !m.part.silent(id, m.n.now, partAfter), m.n.now)
+				speaks := role.State == replica.Leader || slices.Contains(conf.Voters, id) // the others answer a leader only
+				m.core.SetPart(m.nodeID(id), !leads || !speaks || !m.part.silent(id, m.n.now, partAfter), m.n.now)
 			}
 		}
 	}

@@ -77,3 +77,13 @@ func TestLasting_HeardByTheWitness(t *testing.T) {
 		fail(t, simulate(t, cfg), cfg)
 	}
 }
+
+// TestLasting_TwoWithoutLog: two nodes hear each other, and nothing of the log passes. One goes on.
+func TestLasting_TwoWithoutLog(t *testing.T) {
+	scripted(t, func(w *world) {
+		m := w.any()
+		m.setApart(false, true)
+		w.run(w.now + lastingLeast)
+		w.serves(m, "after the log fell silent")
+	})
+}
