@@ -39,6 +39,9 @@ func main() {
 				return nil
 			},
 		}, {
+			Name: daemon.BackstopVerb, Hidden: true, Flags: []cli.Flag{root},
+			Action: func(c *cli.Context) error { return daemon.RunBackstop(daemon.Options{Root: c.String("root")}) },
+		}, {
 			Name: "fetch", Hidden: true,
 			Action: func(c *cli.Context) error {
 				if err := fetch.Serve(c.Context, os.Stdin, os.Stdout); err != nil {

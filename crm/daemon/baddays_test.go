@@ -49,6 +49,9 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(ExitCode(err))
 	}
+	if len(os.Args) == 4 && os.Args[1] == BackstopVerb {
+		os.Exit(ExitCode(RunBackstop(Options{Root: os.Args[3]})))
+	}
 	if len(os.Args) == 2 && os.Args[1] == "fetch" {
 		if err := fetch.Serve(context.Background(), os.Stdin, os.Stdout); err != nil {
 			fmt.Fprintln(os.Stderr, err)

@@ -79,6 +79,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	p := PathsOf(o.Root)
+	startBackstop(p, hclog.Default()) // the one before may have been killed with the daemon, and this start may fail
 	cfg, err := LoadConfig(p.ConfigFile())
 	if err != nil {
 		return err
@@ -179,7 +180,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	sup := &runner.Supervisor{Launcher: launcher, Runner: run, Logger: log.Named("supervisor"), Process: runner.Process{
-		Path: self, Args: nodeArgs(o), User: cred, API: socket.File, Final: []int{exitConfig, exitFenced, exitPanic, exitRemoved},
+		Path: self, Args: processArgs("node", o.Root), User: cred, API: socket.File, Final: []int{exitConfig, exitFenced, exitPanic, exitRemoved},
 		Env: nodeEnvironment(o),
 	}}
 	serving = true
@@ -204,10 +205,11 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	return err
 }
 
-func nodeArgs(o Options) []string {
-	args := []string{"node"}
-	if o.Root != "" {
-		args = append(args, "--root", o.Root)
+// processArgs are those of another process of this daemon.
+func processArgs(verb, root string) []string {
+	args := []string{verb}
+	if root != "" {
+		args = append(args, "--root", root)
 	}
 	return args
 }

@@ -3,7 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -75,36 +74,27 @@ func (c *WatchdogConfig) keeper(p Paths, launcher *subprocess.Launcher, log hclo
 		return nil
 	}
 	open := func() (watchdog.Device, error) { return watchdog.Open(c.Device, c.time) }
-	mark := filepath.Join(p.Run, "watchdog-armed")
 	if c.Device == softwareWatchdog {
 		open = func() (watchdog.Device, error) {
-			if err := os.WriteFile(mark, []byte(machineBoot()), 0o600); err != nil {
-				return nil, err
+			dev, err := watchdog.Noted(func() watchdog.Device { return watchdog.NewSoft(c.time, launcher.EndAll, c.reset) },
+				p.watchdogNote(), watchdog.Note{Boot: machineBoot(), Reset: c.Reset}, c.time)
+			if err == nil {
+				startBackstop(p, log)
 			}
-			return markedWatchdog{watchdog.NewSoft(c.time, launcher.EndAll, c.reset), mark}, nil
+			return dev, err
 		}
 	}
 	k := watchdog.NewKeeper(c.time, open, func(text string, err error) { log.Error(text, "error", err) })
 	if c.Disk != "" { // armed all the same, one of two nodes would be reset again and again
 		k.Unallowed = fmt.Errorf("the slot of this node on the shared disk %s has not been read", c.Disk)
 	}
-	if boot, err := os.ReadFile(mark); err == nil && string(boot) == machineBoot() && c.Device == softwareWatchdog {
+	if _, _, armed := p.readWatchdogNote(); armed && c.Device == softwareWatchdog {
 		if err := k.Arm(); err != nil {
 			log.Error("the watchdog of the daemon that was killed is not armed again", "error", err)
 		}
 	}
 	return k
 }
-
-// markedWatchdog is a supervisor with a file that says in which boot it was armed. The others rely on it, and it ends with its process: so the
-// next one arms it again, also where it finds no cluster.
-type markedWatchdog struct {
-	*watchdog.Soft
-	mark string
-}
-
-// Disarm implements watchdog.Device.
-func (w markedWatchdog) Disarm() error { return errors.Join(w.Soft.Disarm(), os.RemoveAll(w.mark)) }
 
 // watcher makes what looks at the shared disk.
 func (c *WatchdogConfig) watcher(p Paths, keeper *watchdog.Keeper, launcher *subprocess.Launcher, log hclog.Logger) (*disk.Watcher, error) {

@@ -47,7 +47,8 @@ func TestLive_Watchdog(t *testing.T) {
 	d := m.runs()
 	must(t, m.client().Init(ctx, api.InitRequest{Cluster: "test", Node: "alpha", Links: m.links()}))
 	armed(d)
-	m.stop(d)
+	must(t, d.cmd.Process.Signal(syscall.SIGTERM))
+	<-d.done
 	time.Sleep(3500 * time.Millisecond)
 	if reset() {
 		t.Fatal("the machine was reset after a stop in order")
@@ -58,10 +59,34 @@ func TestLive_Watchdog(t *testing.T) {
 	must(t, err)
 	must(t, syscall.Kill(child, syscall.SIGSTOP))
 	defer func() { _ = syscall.Kill(child, syscall.SIGCONT) }()
-	for end := time.Now().Add(patience); !reset(); time.Sleep(50 * time.Millisecond) {
+	awaitReset(t, mark, d)
+}
+
+func awaitReset(t *testing.T, mark string, d *daemonProcess) {
+	t.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+		if _, err := os.Stat(mark); err == nil {
+			return
+		}
 		if time.Now().After(end) {
 			t.Fatalf("the machine was not reset\n%s", d.out)
 		}
+	}
+}
+
+// The others rely on the watchdog, whatever becomes of the daemon.
+func TestLive_WatchdogOutlivesTheDaemon(t *testing.T) {
+	t.Parallel()
+	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
+		m := newMachine(t)
+		mark := filepath.Join(m.paths.Root, "was-reset")
+		m.configure(fmt.Sprintf("[watchdog]\ndevice = \"software\"\ntime = \"3s\"\nreset = [\"/bin/touch\", %q]\n", mark))
+		d := m.runs()
+		must(t, m.client().Init(t.Context(), api.InitRequest{Cluster: "test", Node: "alpha", Links: m.links()}))
+		m.wait(d, func(*api.Local) bool { return strings.Contains(d.out.String(), "the watchdog is armed") })
+		must(t, d.cmd.Process.Signal(sig))
+		awaitReset(t, mark, d)
+		m.stop(d)
 	}
 }
 

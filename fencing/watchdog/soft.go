@@ -6,11 +6,9 @@ import (
 )
 
 // Soft is a watchdog for machines that have none: when it was not fed for its time it calls end, which ends all that agents have
-// started, and then reset. It can do that only while its own process lives and the kernel schedules it, which is why the kernel's are better.
+// started, and then reset. It can do that only while the kernel schedules it or its Backstop, which is why the kernel's are better.
 type Soft struct {
-	time  time.Duration
-	end   func()
-	reset func()
+	time time.Duration
 
 	mu    sync.Mutex // guards timer
 	timer *time.Timer
@@ -21,23 +19,22 @@ const endLimit = time.Second
 
 // NewSoft arms a supervisor.
 func NewSoft(t time.Duration, end, reset func()) *Soft {
-	s := &Soft{time: t, end: end, reset: reset}
 	// What ends the agents' processes has its place in the time that was promised.
-	s.timer = time.AfterFunc(t-endLimit, s.expired)
-	return s
+	return &Soft{time: t, timer: time.AfterFunc(t-endLimit, func() { expire(endLimit, end, reset) })}
 }
 
-func (s *Soft) expired() {
+// expire calls end, and reset when that has returned or after the limit.
+func expire(limit time.Duration, end, reset func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		s.end()
+		end()
 	}()
 	select {
 	case <-done:
-	case <-time.After(endLimit):
+	case <-time.After(limit):
 	}
-	s.reset()
+	reset()
 }
 
 // Feed implements Device.

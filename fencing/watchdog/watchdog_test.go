@@ -109,6 +109,55 @@ func TestSoft(t *testing.T) {
 	}
 }
 
+func TestBackstop(t *testing.T) {
+	t.Parallel()
+	for _, disarmed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			now := func() time.Duration { return time.Since(began) }
+			var resetAt time.Duration
+			Backstop(func() (Note, time.Duration, bool) { // fed for 20 s
+				return Note{}, min(now(), 20*time.Second) + 5*time.Second, !disarmed || now() < 21*time.Second
+			}, now, func() { time.Sleep(time.Hour) }, func(Note) { resetAt = now() })
+			if want := 25 * time.Second; disarmed && resetAt != 0 || !disarmed && resetAt != want {
+				t.Errorf("disarmed %v: reset at %v, the deadline is %v", disarmed, resetAt, want)
+			}
+			time.Sleep(time.Hour)
+		})
+	}
+}
+
+// A new process does not put the deadline off by arming the watchdog again.
+func TestNoted(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "note")
+	arm := func(boot string, d time.Duration) (Device, time.Duration) {
+		t.Helper()
+		dev, err := Noted(func() Device { return NewSoft(time.Hour, nil, nil) }, path, Note{Boot: boot}, d)
+		_, deadline, ok := ReadNote(path, boot)
+		if err != nil || !ok {
+			t.Fatalf("no note: %v", err)
+		}
+		return dev, deadline
+	}
+	_, first := arm("1", time.Minute)
+	dev, second := arm("1", time.Hour)
+	if err := dev.Feed(); err != nil || second != first {
+		t.Errorf("the deadline went from %v to %v, error %v", first, second, err)
+	}
+	if _, fed, _ := ReadNote(path, "1"); fed < first+time.Minute {
+		t.Errorf("the deadline is %v after it was fed, and was %v", fed, first)
+	}
+	dev, booted := arm("2", time.Second)
+	if booted >= first {
+		t.Error("the note of another boot counts")
+	}
+	err := dev.Disarm()
+	if _, _, ok := ReadNote(path, "2"); ok || err != nil {
+		t.Errorf("the note stays, error %v", err)
+	}
+}
+
 // Where the shared disk is to allow it, the device is armed only while the disk does.
 func TestKeeper_Unallowed(t *testing.T) {
 	t.Parallel()
