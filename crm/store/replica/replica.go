@@ -306,6 +306,9 @@ func (r *Replica) NextTick() (membership.Instant, bool) {
 	if len(r.reads) > 0 {
 		next = min(next, r.reads[0].at.Add(r.cfg.RequestTimeout))
 	}
+	if r.Surviving() {
+		return next, true // nobody is asked any more, and the save comes first
+	}
 	if t := &r.trust; t.standing == asking || t.standing == doubted || r.borrows() {
 		next = min(next, t.askAt)
 	}
