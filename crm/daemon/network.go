@@ -47,6 +47,7 @@ type network struct {
 	stream *stream.Endpoint
 	hub    *datagram.Hub
 	judged map[membership.NodeID]membership.Incarnation // whose hello was found good; only the loop touches it
+	moving bool                                         // a move waits for its time; only the loop touches it
 
 	applying sync.Mutex // held by apply, so that an older layout never follows a newer one
 
@@ -746,7 +747,11 @@ func (n *network) MembersChanged(s *command.State) {
 	if len(s.Members) == 0 {
 		return
 	}
-	l := layoutOf(s)
+	n.take(n.afterMove(layoutOf(s)), s)
+}
+
+// take takes over a layout, and the authorities of a state.
+func (n *network) take(l layout, s *command.State) {
 	n.d.wakeRounds() // other voters, perhaps
 	n.mu.Lock()
 	ctx := n.ctx

@@ -29,6 +29,7 @@ var memberCases = []labCase{
 	{name: "rolling-restart", help: "all machines are stopped in order and started again, one after the other", run: rollingRestart, timed: true, long: true, least: 3},
 	{name: "replace-member", help: "a machine is removed and joins anew while another one is cut off and links lose packets", run: replaceMember, long: true, least: 5},
 	{name: "new-keys", help: "all nodes get new keys and a new authority while links lose 5 % of their packets; then one of them is stopped and comes back", run: newKeys, timed: true, long: true, least: 3},
+	{name: "new-ports", help: "the cluster moves to other ports, and back", run: newPorts, timed: true, long: true, least: 2},
 	{name: "maintenance", help: "a resource dies, daemons are killed and a machine loses power while nothing is managed", run: func(t *trial) error { return t.maintenance(false) }, long: true, least: 3},
 	{name: "maintenance-leader", help: "the same on the machine that leads", run: func(t *trial) error { return t.maintenance(true) }, long: true, least: 3},
 }
@@ -523,6 +524,27 @@ func (t *trial) maintenance(leads bool) error {
 		return err
 	}
 	return t.waitAll(20 * time.Second)
+}
+
+func newPorts(t *trial) error {
+	at := mono()
+	for _, ports := range []cib.PortSettings{{Stream: 6404, Datagram: 6405}, {}} {
+		s, err := t.state(t.ctx)
+		if err != nil {
+			return err
+		}
+		settings := s.Document.Config.Cluster
+		settings.Ports = ports
+		change := cib.Change{Kind: cib.KindCluster, Object: &cib.Object{Cluster: &settings}}
+		if _, err := t.nodes[0].client.Propose(t.ctx, &command.Entry{Kind: command.KindConfig,
+			Config: &command.Config{Changes: []cib.Change{change}, Based: map[string]uint64{change.Key(): s.Objects.Of(change.Key())}}}); err != nil {
+			return err
+		}
+		if err := t.sleep(4 * t.profile.dead); err != nil {
+			return err
+		}
+	}
+	return t.undisturbed(at)
 }
 
 // rotationLimit is how long a new authority may take to be in use, and the nodes to have its certificates.

@@ -230,7 +230,7 @@ func settingRisks(now, then *cib.Document) []string {
 		case cib.KindNode:
 			was, had := cib.FindObject(&now.Config, c.Kind, c.ID)
 			switch {
-			case had && c.Object != nil && !slices.Equal(was.Node.Links, c.Object.Node.Links):
+			case had && c.Object != nil && slices.ContainsFunc(was.Node.Links, func(l cib.NodeLink) bool { return !slices.Contains(c.Object.Node.Links, l) }):
 				out = append(out, fmt.Sprintf("the addresses of node %s change: wrong ones cut it off", c.ID))
 			case had && c.Object != nil && (was.Node.Voter != c.Object.Node.Voter || was.Node.Witness != c.Object.Node.Witness):
 				out = append(out, fmt.Sprintf("node %s votes in another way: quorum changes", c.ID))
