@@ -45,13 +45,13 @@ func (d *instance) testFencing(ctx context.Context) {
 // askDevices makes one test. It is not whole when it gave way to a fencing or to another leader, or when nodes came or went.
 func (d *instance) askDevices(ctx context.Context, s *command.State) (whole bool, failure error) {
 	var gaveWay atomic.Bool
-	check := fencecheck.Run(s, nil, func(device, node string) fencecheck.Answer {
+	check := fencecheck.Run(s, nil, func(device, node, operation string) fencecheck.Answer {
 		if now, err := d.loop.State(ctx, true); err != nil || fencecheck.Needed(now) || now.Term != s.Term {
 			gaveWay.Store(true)
 			return fencecheck.Answer{Node: node}
 		}
-		reply, err := d.hands.run(ctx, api.RunRequest{Resource: device, Operation: "monitor", Node: node}, "cluster")
-		return fencecheck.Answer{Node: node, OK: err == nil && reply.Complete && reply.RC == 0}
+		reply, err := d.hands.run(ctx, api.RunRequest{Resource: device, Operation: operation, Node: node}, "cluster")
+		return fencecheck.AnswerOf(node, &reply, err)
 	})
 	// A node that dies is no fault of a device.
 	now, err := d.loop.State(ctx, true)

@@ -133,11 +133,6 @@ func (h *hands) here(ctx context.Context, r api.RunRequest, actor string, begun 
 	return reply, nil
 }
 
-// changes reports whether an operation may change what the resource does.
-func changes(operation string) bool {
-	return operation != string(agents.OpMonitor) && operation != string(agents.OpValidateAll)
-}
-
 // short bounds what a client sent, for a record.
 func short(text string) string { return agents.CleanLine(text, agents.MaxReason) }
 
@@ -200,7 +195,7 @@ func (h *hands) try(ctx context.Context, req policy.HandRequest, actor string) (
 		return p, run, err
 	}
 	var hold *executor.Hold
-	if changes(req.Operation) {
+	if !policy.Looks(req.Operation) {
 		if err = h.do(func(n *node.Node) (err error) {
 			hold, err = n.HoldByHand(h.d.loop.now(), time.Now(), s, &p)
 			return err

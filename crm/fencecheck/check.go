@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
@@ -24,6 +25,20 @@ type Answer struct {
 	OK    bool          `json:"ok"`
 	Took  time.Duration `json:"took_ns"`
 	Error string        `json:"error,omitempty"`
+	// Output is what the agent wrote, if that is whole.
+	Output string `json:"-"`
+}
+
+// AnswerOf is the answer of an operation by hand, without the words for an error.
+func AnswerOf(node string, reply *api.RunReply, err error) Answer {
+	if err != nil {
+		return Answer{Node: node}
+	}
+	a := Answer{Node: node, OK: reply.Complete && reply.RC == 0, Took: reply.Took}
+	if !reply.Truncated {
+		a.Output = reply.Output
+	}
+	return a
 }
 
 // Result is the outcome of "crm fence test".
@@ -53,7 +68,7 @@ type Node struct {
 }
 
 // Run asks the devices from all nodes that can use them, and says who can fence whom.
-func Run(st *command.State, networks []netip.Prefix, ask func(device, node string) Answer) Result {
+func Run(st *command.State, networks []netip.Prefix, ask func(device, node, operation string) Answer) Result {
 	check := Result{Schedule: ScheduleOf(st.Document)}
 	var online []string
 	offline := 0
@@ -86,8 +101,11 @@ func Run(st *command.State, networks []netip.Prefix, ask func(device, node strin
 		asked.Go(func() { // one device has one question at a time: some boards take no more
 			for _, node := range online {
 				if at >= 0 && !slices.Contains(usable[at].Banned, node) {
-					d.Answers = append(d.Answers, ask(d.Device, node))
+					d.Answers = append(d.Answers, ask(d.Device, node, "monitor"))
 				}
+			}
+			if c := devices[i].Check; c == fencing.CheckList || c == fencing.CheckStatus && params[i]["pcmk_host_check"] == "" { // that goes by what the agent can do
+				d.list(st, &devices[i], ask)
 			}
 		})
 	}
@@ -125,6 +143,29 @@ func Run(st *command.State, networks []netip.Prefix, ask func(device, node strin
 		check.Nodes = append(check.Nodes, n)
 	}
 	return check
+}
+
+// list asks a device for its plugs where a fencing would, and has it know those members alone that it lists. One that cannot list stays as it is.
+func (d *Device) list(st *command.State, device *fencing.Device, ask func(device, node, operation string) Answer) {
+	at := slices.IndexFunc(d.Answers, func(a Answer) bool { return a.OK })
+	if at < 0 {
+		return
+	}
+	a := ask(d.Device, d.Answers[at].Node, "list")
+	ports := fencing.ParseList(a.Output)
+	if !a.OK || len(ports) == 0 {
+		return
+	}
+	var hosts []string
+	for i := range st.Members {
+		m := &st.Members[i]
+		if _, port := device.Knows(m.Name); slices.ContainsFunc(ports, func(p string) bool { return strings.EqualFold(p, port) }) {
+			hosts = append(hosts, m.Name)
+		} else if n := st.Document.Config.Node(m.Name); !m.Removed && n != nil && !n.Witness {
+			d.Notes = append(d.Notes, fmt.Sprintf("it does not list %s", port))
+		}
+	}
+	device.Check, device.Hosts, device.Ports = fencing.CheckStatic, hosts, nil
 }
 
 // Text is the result for people.

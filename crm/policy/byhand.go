@@ -67,7 +67,7 @@ func Hand(in Input, req HandRequest) (*transition.Action, error) {
 			return nil, err
 		}
 	}
-	if !slices.Contains(HandOperations, req.Operation) {
+	if !slices.Contains(HandOperations, req.Operation) && req.Operation != "list" {
 		return nil, handError("the cluster alone runs the others", "%q cannot be run by hand: %s can", req.Operation, strings.Join(HandOperations, ", "))
 	}
 	node := live.NodeByName(req.Node)
@@ -76,7 +76,7 @@ func Hand(in Input, req HandRequest) (*transition.Action, error) {
 	}
 	own := instances(live, req.Resource)
 	// Who only looks changes nothing that the cluster would have to know.
-	if req.Operation != "monitor" && req.Operation != "validate-all" {
+	if !Looks(req.Operation) {
 		if err := leftAlone(own); err != nil {
 			return nil, err
 		}
@@ -97,6 +97,11 @@ func Hand(in Input, req HandRequest) (*transition.Action, error) {
 		return nil, handError("", "the edited configuration has no node %s", node.Name)
 	}
 	return schedule.Describe(c, action.Recurring(c, r, req.Operation, 0, at, false)), nil
+}
+
+// Looks reports whether an operation by hand changes nothing. Fence devices also have list, for "crm fence test".
+func Looks(operation string) bool {
+	return operation == "monitor" || operation == "validate-all" || operation == "list"
 }
 
 // LeftAlone returns a *HandError if the cluster manages a resource, so that nothing must be done to it by hand.
@@ -194,7 +199,9 @@ func handOperation(c *model.Cluster, r, present *model.Resource, node *model.Nod
 	switch {
 	case r.Replica != nil || r.Connection || r.IsGuestConnection || r.Launcher != nil || r.RemoteNode != nil:
 		return handError("\"crm resource start|stop|restart\" does that", "%s is part of a bundle or of a remote node, which are started and stopped as a whole", r.ID)
-	case r.FenceDevice && op != "monitor" && op != "validate-all":
+	case !r.FenceDevice && op == "list":
+		return handError("", "%s is no fence device: it has no plugs to list", r.ID)
+	case r.FenceDevice && !Looks(op):
 		return handError(fmt.Sprintf("\"crm node fence NODE\" uses the devices; monitor asks %s whether it answers", r.ID),
 			"%s is a fence device: there is nothing to %s", r.ID, op)
 	case op == "promote" || op == "demote":
@@ -205,7 +212,7 @@ func handOperation(c *model.Cluster, r, present *model.Resource, node *model.Nod
 	if present == nil {
 		return nil
 	}
-	if changes := op != "monitor" && op != "validate-all" && op != "stop"; changes && (!c.Options.StartupProbes || !schedule.Discovered(present, node)) {
+	if changes := !Looks(op) && op != "stop"; changes && (!c.Options.StartupProbes || !schedule.Discovered(present, node)) {
 		return handError("look at the property enable-startup-probes and at resource-discovery of the location constraints",
 			"the cluster does not look for %s on %s, so it would not know what was done to it by hand", present.ID, node.Name)
 	}

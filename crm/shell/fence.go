@@ -33,16 +33,13 @@ func (s *Shell) cmdFenceTest(c *call) error {
 	if err != nil {
 		return err
 	}
-	check := fencecheck.Run(st, localNetworks(), func(device, node string) fencecheck.Answer {
-		a := fencecheck.Answer{Node: node}
-		reply, err := cl.Run(c.ctx, api.RunRequest{Resource: device, Operation: "monitor", Node: node})
-		switch {
-		case err != nil:
+	check := fencecheck.Run(st, localNetworks(), func(device, node, operation string) fencecheck.Answer {
+		reply, err := cl.Run(c.ctx, api.RunRequest{Resource: device, Operation: operation, Node: node})
+		a := fencecheck.AnswerOf(node, reply, err)
+		if err != nil {
 			a.Error = explain(err).Error()
-		case !reply.Complete || reply.RC != 0:
-			a.Error, a.Took = outcome(reply), reply.Took
-		default:
-			a.OK, a.Took = true, reply.Took
+		} else if !a.OK {
+			a.Error = outcome(reply)
 		}
 		return a
 	})

@@ -47,7 +47,7 @@ func TestCheckFencing(t *testing.T) {
 	t.Parallel()
 	st := fenced("-1", map[string]string{"gamma": "10000"},
 		fenceDevice("power", "pcmk_host_list", "alpha beta"), fenceDevice("own", "pcmk_host_list", "alpha", "ip", "10.0.0.1"), fenceDevice("dead", "pcmk_host_list", "gamma"))
-	check := fencecheck.Run(st, nil, func(device, node string) fencecheck.Answer {
+	check := fencecheck.Run(st, nil, func(device, node, _ string) fencecheck.Answer {
 		return fencecheck.Answer{Node: node, OK: device == "power" && node == "alpha" || device == "own", Error: "no route"}
 	})
 	want := `Device power
@@ -80,7 +80,7 @@ func TestCheckFencing_Hangs(t *testing.T) {
 	t.Parallel()
 	st := fenced("", nil, fenceDevice("slow", "pcmk_host_list", "alpha"), fenceDevice("fine", "pcmk_host_list", "beta"))
 	others := make(chan struct{})
-	check := fencecheck.Run(st, nil, func(device, node string) fencecheck.Answer {
+	check := fencecheck.Run(st, nil, func(device, node, _ string) fencecheck.Answer {
 		if device == "slow" {
 			select {
 			case <-others:
@@ -104,7 +104,7 @@ func TestCheckFencing_NotUsed(t *testing.T) {
 	off.Meta = []cib.AttributeSet{{Pairs: []cib.NVPair{{Name: "target-role", Value: "Stopped"}}}}
 	st := fenced("", nil, off, kept)
 	st.Document.Config.Constraints = []cib.Constraint{{Kind: cib.Location, ID: "l", Resource: "kept", Node: "alpha", Score: "-INFINITY"}}
-	check := fencecheck.Run(st, nil, func(_, node string) fencecheck.Answer { return fencecheck.Answer{Node: node, OK: true} })
+	check := fencecheck.Run(st, nil, func(_, node, _ string) fencecheck.Answer { return fencecheck.Answer{Node: node, OK: true} })
 	want := `Device off
   NOTICE: it is stopped (target-role), so the cluster does not use it
 Device kept
@@ -162,7 +162,7 @@ func TestCheckFencing_Relies(t *testing.T) {
 	pill.Type, board.Type = command.DiskAgent, "fence_ipmilan"
 	st := fenced("5s", map[string]string{"alpha": "10000 1 disk", "beta": "10000 2"}, pill, board)
 	st.Document.Config.FencingTopology = []cib.FencingLevel{{Target: "gamma", Index: "1", Devices: []string{"board", "gone"}}}
-	check := fencecheck.Run(st, []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, func(_, node string) fencecheck.Answer { return fencecheck.Answer{Node: node, OK: true} })
+	check := fencecheck.Run(st, []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, func(_, node, _ string) fencecheck.Answer { return fencecheck.Answer{Node: node, OK: true} })
 	for _, want := range []string{"alpha can be fenced by pill\n", "beta can be fenced by NOBODY", "gamma can be fenced by NOBODY", "beta has reported no armed watchdog",
 		"over the network of link lan", "shares the network of lan", "shares the power"} {
 		if !strings.Contains(check.Text(), want) {
@@ -175,5 +175,22 @@ func TestCheckFencing_Relies(t *testing.T) {
 	}
 	if got := watchdogText(st); !strings.Contains(got, "alpha watches the shared disk") {
 		t.Errorf("watchdogText() = %q", got)
+	}
+}
+
+// A device that says itself which nodes it knows is asked for them.
+func TestCheckFencing_List(t *testing.T) {
+	t.Parallel()
+	for list, want := range map[string]string{
+		"Alpha,\nplug2,\ngama,\n": "Node alpha can be fenced by power\nNode beta can be fenced by power\nNode gamma can be fenced by NOBODY",
+		"":                        "Node gamma can be fenced by power if it says that it knows the node",
+	} {
+		st := fenced("0", nil, fenceDevice("power", "pcmk_host_check", "dynamic-list", "pcmk_host_map", "beta:plug2"))
+		check := fencecheck.Run(st, nil, func(_, node, operation string) fencecheck.Answer {
+			return fencecheck.Answer{Node: node, OK: operation == "monitor" || list != "", Output: list}
+		})
+		if got := check.Text(); !strings.Contains(got, want) || (check.Err() == nil) != (list == "") {
+			t.Errorf("with the list %q: error %v, and\n%s", list, check.Err(), got)
+		}
 	}
 }
