@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/fencing/disk"
 )
 
@@ -155,7 +156,9 @@ func fenceDiskAgent(io IO) error {
 	if err := d.Leave(slot, message, self); err != nil {
 		return err
 	}
-	// From now on it either reads the message, or cannot read and is reset by its watchdog.
-	time.Sleep(d.MsgWait + d.MsgWait/200)
+	// From now on it either reads the message, or cannot read and is reset by its watchdog. That may take longer than a device says which was made anew.
+	own, _ := time.ParseDuration(set[command.DiskWaitParameter])
+	wait := max(d.MsgWait, own)
+	time.Sleep(wait + wait/200)
 	return nil
 }

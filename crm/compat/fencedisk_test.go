@@ -48,7 +48,7 @@ func TestFenceDisk(t *testing.T) {
 	if rc, out := run("action=off\nplug=beta\ndevices=" + path + "\n"); rc != 1 || !strings.Contains(out, "beta has no slot") {
 		t.Errorf("off of a node without a slot = %d, %s", rc, out)
 	}
-	if rc, out := run("action=off\nplug=alpha\ndevices=" + path + "\n"); rc != 0 || time.Since(began) < 6*time.Second {
+	if rc, out := run("action=off\nplug=alpha\ntarget_watchdog=7s\ndevices=" + path + "\n"); rc != 0 || time.Since(began) < 7*time.Second {
 		t.Errorf("off = %d after %v, %s", rc, time.Since(began), out)
 	}
 	if rc, out := run("", "list", path); rc != 0 || !strings.HasPrefix(out, "0\talpha\toff\t") {

@@ -378,8 +378,12 @@ func (f *fencer) output() {
 		}
 		f.runs[r.ID] = r
 		d := &f.devices[at]
+		params := fenceParams(d, &r)
+		if d.Agent.Type == command.DiskAgent {
+			params[command.DiskWaitParameter] = command.GuardOf(f.n.con.state, r.Target).Within.String()
+		}
 		f.n.out.Start = append(f.n.out.Start, agents.Request{ID: r.ID, Resource: d.ID, Agent: d.Agent, Operation: agents.Operation(r.Operation),
-			Timeout: r.Timeout, Params: fenceParams(d, &r), Node: f.n.cfg.Name})
+			Timeout: r.Timeout, Params: params, Node: f.n.cfg.Name})
 	}
 	for _, a := range o.Answers {
 		for _, id := range a.Orders {

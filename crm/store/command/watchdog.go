@@ -90,6 +90,9 @@ func Watchdog(s *State, node string) (time.Duration, bool) {
 	return g.Within, g.Within > 0 && !g.Disk
 }
 
+// DiskWaitParameter tells DiskAgent how long the watchdog of the target takes, as that has reported it. It waits so long at least.
+const DiskWaitParameter = "target_watchdog"
+
 // Unguarded names the members that may run something and could outlive a fencing by that type of agent. A slot on the shared disk says nothing
 // about that: it stays when the node's watchdog is broken, or it does not look at the disk any more.
 func Unguarded(s *State, agent string) (names []string) {
