@@ -1,8 +1,9 @@
 package daemon
 
 import (
+	"errors"
+	"io/fs"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"syscall"
@@ -25,18 +26,21 @@ func (p Paths) readWatchdogNote() (watchdog.Note, time.Duration, bool) {
 	return watchdog.ReadNote(p.watchdogNote(), machineBoot())
 }
 
+// resetOnce is reset for the software watchdog and its backstop. A program in place of the kernel's reset is started by the one that takes the note away.
+func (c *WatchdogConfig) resetOnce(p Paths) {
+	if len(c.Reset) == 0 || !errors.Is(os.Remove(p.watchdogNote()), fs.ErrNotExist) {
+		c.reset()
+	}
+}
+
 // startBackstop starts a process that outlives this one, if the software watchdog is armed.
 func startBackstop(p Paths, log hclog.Logger) {
 	if _, _, armed := p.readWatchdogNote(); !armed {
 		return
 	}
-	cmd := exec.Command("/proc/self/exe", processArgs(BackstopVerb, p.Root)...)
-	cmd.Args[0], cmd.Env, cmd.SysProcAttr = os.Args[0], []string{"GOMAXPROCS=1"}, &syscall.SysProcAttr{Setsid: true}
-	if err := cmd.Start(); err != nil {
+	if err := subprocess.Detach(processArgs(BackstopVerb, p.Root), []string{"GOMAXPROCS=1"}); err != nil {
 		log.Error("the watchdog has no process of its own: it ends if quorated is killed", "error", err)
-		return
 	}
-	go func() { _ = cmd.Wait() }()
 }
 
 // RunBackstop resets the machine when the software watchdog is not fed and its own process has not done so. It returns when the watchdog is
@@ -60,7 +64,7 @@ func RunBackstop(o Options) error {
 		}
 		watchdog.Backstop(p.readWatchdogNote, watchdog.Now, launcher.KillAll, func(n watchdog.Note) {
 			fired = true
-			(&WatchdogConfig{Reset: n.Reset}).reset()
+			(&WatchdogConfig{Reset: n.Reset}).resetOnce(p)
 		})
 		if err := unix.Flock(int(lock.Fd()), unix.LOCK_UN); err != nil {
 			return err

@@ -76,7 +76,7 @@ func (c *WatchdogConfig) keeper(p Paths, launcher *subprocess.Launcher, log hclo
 	open := func() (watchdog.Device, error) { return watchdog.Open(c.Device, c.time) }
 	if c.Device == softwareWatchdog {
 		open = func() (watchdog.Device, error) {
-			dev, err := watchdog.Noted(func() watchdog.Device { return watchdog.NewSoft(c.time, launcher.EndAll, c.reset) },
+			dev, err := watchdog.Noted(func() watchdog.Device { return watchdog.NewSoft(c.time, launcher.EndAll, func() { c.resetOnce(p) }) },
 				p.watchdogNote(), watchdog.Note{Boot: machineBoot(), Reset: c.Reset}, c.time)
 			if err == nil {
 				startBackstop(p, log)

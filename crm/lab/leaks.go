@@ -42,8 +42,11 @@ func (m *machine) holding(ctx context.Context) (u holding, err error) {
 		return u, err
 	}
 	m.client.CloseIdle()
+	backstop := false
 	for _, p := range h.processes() {
 		switch {
+		case filepath.Base(p.args[0]) == "quorated" && slices.Contains(p.args, "watchdog") && !backstop:
+			backstop = true // one comes with the software watchdog
 		case filepath.Base(p.args[0]) == "quorated":
 			// A process that has ended meanwhile holds nothing.
 			memory, _ := megabytes(p.pid, "RssAnon")

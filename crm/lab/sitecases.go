@@ -17,6 +17,7 @@ import (
 // the power switch of the lab.
 var siteCases = []labCase{
 	{name: "two-nodes", help: "two machines with a power switch are pulled apart in several ways", run: (*trial).pullApart, long: true, nodes: 2},
+	{name: "survivor-kill", help: "one of two machines loses power, and the daemon of the other is killed while it fences", run: survivorKill, long: true, nodes: 2},
 	{name: "witness", help: "two machines and a witness, with watchdogs only, are pulled apart in several ways", run: witnessSite, long: true, nodes: 3},
 	{name: "watchdogs", help: "machines with watchdogs only are pulled apart in several ways", run: watchdogSite, long: true, least: 3},
 	{name: "shared-disk", help: "two machines with a shared disk and watchdogs are pulled apart in several ways", run: diskSite, long: true, nodes: 2},
@@ -53,6 +54,21 @@ func (t *trial) pullApart() error {
 		}
 	}
 	return nil
+}
+
+func survivorKill(t *trial) error {
+	voters := t.voters
+	t.power.SetMode(PowerSlow)
+	defer t.power.SetMode(PowerOK)
+	return t.lose(false, 25*time.Second, func(m *machine) error {
+		other := t.nodes[1-m.index]
+		t.setVoters([]string{other.name})
+		return errors.Join(t.isolate(m), t.powerCut(m), t.sleep(t.profile.dead+300*time.Millisecond),
+			t.signal(other, syscall.SIGKILL, false, "SIGKILL of the survivor's daemon"))
+	}, func(*machine) error {
+		defer t.setVoters(voters)
+		return t.heal()
+	})
 }
 
 // keepAway waits for the end of a machine and cuts it off then: it boots faster than the others wait for a watchdog, and would get its resources back.
