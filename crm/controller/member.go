@@ -359,6 +359,21 @@ func (m *Member) Untold() bool {
 	return slices.ContainsFunc(m.outbox, func(r command.Result) bool { return r.Local != nil && r.Local.Task == "stonith" })
 }
 
+// StoppedAlone names the resources that this node has stopped by itself, or found stopped, while the log has them as active here.
+func (m *Member) StoppedAlone() (names []string) {
+	for i := range m.outbox {
+		r := &m.outbox[i]
+		if r.Local == nil || r.Status != command.StatusDone || !(r.Local.Task == "stop" && r.RC == 0 || r.Local.Task == "monitor" && r.RC == notRunning) {
+			continue
+		}
+		if h := m.state.Document.Status.Node(m.cfg.Node).Resource(r.Local.Resource); h != nil && h.Active() {
+			names = append(names, r.Local.Resource)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // ownStops reports whether this node has stopped something by itself, or does so, and the log does not have it yet.
 func (m *Member) ownStops() bool {
 	return len(m.soloRuns) > 0 || slices.ContainsFunc(m.outbox, func(r command.Result) bool { return r.Local != nil && r.Local.Task != "stonith" })

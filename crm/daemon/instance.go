@@ -665,6 +665,9 @@ func (d *instance) local() api.Local {
 			out.QuorumSince = d.loop.quorumSince
 		}
 		out.Alone, out.PendingRuns = n.Alone(), n.Busy()
+		if stopped := n.StoppedAlone(); len(stopped) > 0 && !out.Quorate {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("not running on %s any more, which cannot be recorded without quorum: %s", d.name, short(strings.Join(stopped, " "))))
+		}
 		conf := n.Members()
 		out.Role = "learner"
 		for _, id := range conf.Voters {

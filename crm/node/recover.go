@@ -14,6 +14,9 @@ import (
 // Quorate reports whether a leader with quorum is heard now, which may be this node.
 func (n *Node) Quorate() bool { return n.leaderHeard() }
 
+// StoppedAlone names the resources that do not run here any more, though the state says so: without quorum that cannot be recorded.
+func (n *Node) StoppedAlone() []string { return n.member.StoppedAlone() }
+
 // Waits says in a sentence or two what this node waits for without quorum, and what an administrator can do; "" with quorum.
 func (n *Node) Waits() string {
 	v := &n.votes

@@ -237,7 +237,7 @@ func longest(g *transition.Graph) (time.Duration, []string) {
 				ms, _ = strconv.ParseInt(x.Value, 10, 64)
 			}
 		}
-		if a.Kind != transition.ResourceOp || interval != "" && interval != "0" {
+		if a.Kind != transition.ResourceOp || interval != "" && interval != "0" || a.Resource != nil && a.Resource.Class == "stonith" { // a fence device is no service
 			return 0
 		}
 		return time.Duration(ms) * time.Millisecond

@@ -56,7 +56,7 @@ func kernelWatchdogs(dir string) (lines []string) {
 		lines = append(lines, line)
 	}
 	if len(lines) == 0 {
-		lines = []string{"This machine has no watchdog of the kernel: load its driver, or softdog; without one, device = \"software\" has the daemon reset it"}
+		lines = []string{"This machine lists no watchdog of the kernel: load its driver, or softdog; without one, device = \"software\" has the daemon reset it, unless the kernel hangs"}
 	}
 	return lines
 }

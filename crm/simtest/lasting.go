@@ -141,13 +141,9 @@ func (w *world) unserved() string {
 	return ""
 }
 
-// needs reports whether the others are right to wait for a machine: they are no majority, or have nothing but its watchdog to rely on, and
-// it has reported none.
+// needs reports whether the others are right to wait for a machine: they are no majority of the voters.
 func (w *world) needs(m *machine) bool {
 	voters := w.voters()
 	others := len(slices.DeleteFunc(slices.Clone(voters), func(id membership.RaftID) bool { return id == m.raft }))
-	if len(w.machines) > 2 && others < quorum.Needed(len(voters)) {
-		return true
-	}
-	return false
+	return len(w.machines) > 2 && others < quorum.Needed(len(voters))
 }

@@ -21,7 +21,7 @@
 //   - I13 no action runs twice; I15 what was promised is durable; I16 each write has one record of who made it
 //   - I14 a monitor takes nothing for a failure that the cluster did itself
 //   - I17 no secret parameter is in notes or status; I18 at rest no run and no request is left over
-//   - I19 a majority that is fully connected answers requests in time
+//   - I19 a majority that is fully connected answers requests in time, and brings the services back whatever stays wrong with one machine
 //   - I20 no fencing before the first fault or minutes after the last, nor of a machine that boots after all have lost their power
 //
 // A failing run is shown with the fewest faults with which it still fails (Shrink).

@@ -162,6 +162,7 @@ func TestTwoNodes_NoFencing(t *testing.T) {
 		for _, name := range exclusives {
 			w.want(len(w.ledger.holders(name)) == 0, "%s runs", name)
 		}
+		w.want(len(stays.proc.n.StoppedAlone()) > 0, "%s does not say what it has stopped", stays.name)
 		w.want(w.leader() == nil && w.hits["the other voter is not fenced"] > 1, "no leader and some tries are expected, not %v and %d", w.leader(), w.hits["the other voter is not fenced"])
 		w.power.refuse = false
 		w.run(w.now + 15*time.Second)
