@@ -48,42 +48,6 @@ func SecretName(name string) bool {
 	return false
 }
 
-// Hidden stands in place of a secret for who may not see it.
-const Hidden = "******"
-
-// Hides reports whether a parameter holds a secret in the open: not a reference to one.
-func Hides(name, value string) bool {
-	return value != "" && value != Hidden && SecretName(name) && !IsReference(value)
-}
-
-// WithoutSecrets returns the document with Hidden in place of passwords and keys, as the names of the parameters tell them; a copy, unless
-// there are none.
-func WithoutSecrets(doc *Document) *Document {
-	if doc == nil {
-		return nil
-	}
-	found := false
-	eachParams(&doc.Config, func(sets []AttributeSet) {
-		for i := range sets {
-			found = found || slices.ContainsFunc(sets[i].Pairs, func(p NVPair) bool { return Hides(p.Name, p.Value) })
-		}
-	})
-	if !found {
-		return doc
-	}
-	out := doc.Clone()
-	eachParams(&out.Config, func(sets []AttributeSet) {
-		for i := range sets {
-			for j := range sets[i].Pairs {
-				if p := &sets[i].Pairs[j]; Hides(p.Name, p.Value) {
-					p.Value = Hidden
-				}
-			}
-		}
-	})
-	return out
-}
-
 // SecretReferences lists the references to secrets in a configuration, sorted and each once.
 func SecretReferences(c *Configuration) (refs []string) {
 	eachParams(c, func(sets []AttributeSet) {
@@ -113,32 +77,4 @@ func eachParams(c *Configuration, f func([]AttributeSet)) {
 			f(r.Params)
 		}
 	}
-}
-
-// Unhide puts the values of stored back into r where WithoutSecrets left Hidden. It reports whether r has something else in such a place.
-func Unhide(r, stored *Resource) (other bool) {
-	each := func(of *Resource, f func(key [3]string, p *NVPair)) {
-		eachParams(&Configuration{Resources: []*Resource{of}}, func(sets []AttributeSet) {
-			for i := range sets {
-				for j := range sets[i].Pairs {
-					p := &sets[i].Pairs[j]
-					f([3]string{sets[i].ID, p.ID, p.Name}, p)
-				}
-			}
-		})
-	}
-	hidden := map[[3]string]string{}
-	each(stored, func(key [3]string, p *NVPair) {
-		if Hides(p.Name, p.Value) {
-			hidden[key] = p.Value
-		}
-	})
-	each(r, func(key [3]string, p *NVPair) {
-		if value, ok := hidden[key]; ok && p.Value == Hidden {
-			p.Value = value
-		} else if ok {
-			other = true
-		}
-	})
-	return other
 }

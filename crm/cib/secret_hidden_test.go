@@ -6,15 +6,32 @@ func TestWithoutSecrets(t *testing.T) {
 	t.Parallel()
 	doc := &Document{Config: Configuration{Resources: []*Resource{{Kind: Primitive, ID: "db", Params: []AttributeSet{{Pairs: []NVPair{
 		{Name: "port", Value: "5432"}, {Name: "password", Value: "ref:file:/etc/key"}}}}}}}}
-	if WithoutSecrets(doc) != doc {
+	if WithoutSecrets(doc, nil) != doc {
 		t.Error("a document without secrets is copied")
 	}
 	pairs := doc.Config.Resources[0].Params[0].Pairs
 	pairs[1].Value = "hunter2"
-	if out := WithoutSecrets(doc).Config.Resources[0].Params[0].Pairs; out[0].Value != "5432" || out[1].Value != Hidden {
+	if out := WithoutSecrets(doc, nil).Config.Resources[0].Params[0].Pairs; out[0].Value != "5432" || out[1].Value != Hidden {
 		t.Errorf("shown: %v", out)
 	}
 	if pairs[1].Value != "hunter2" {
 		t.Error("the document itself is changed")
+	}
+}
+
+// What an operator saw masked gets its value back in any object, also if the agent can be asked by now and says that it is no secret.
+func TestSecrets_Unhide(t *testing.T) {
+	t.Parallel()
+	sets := func(name string) []AttributeSet { return []AttributeSet{{Pairs: []NVPair{{Name: name, Value: "v"}}}} }
+	all := func(*Resource, string) bool { return true }
+	for _, stored := range []Object{{Node: &Node{Name: "n1", Attributes: sets("ipmi_password")}}, {Set: &sets("password")[0]},
+		{Resource: &Resource{ID: "db", Type: "db", Params: sets("port"), Meta: sets("password")}}} {
+		seen := stored.Clone()
+		if NewSecrets(&Configuration{}, all).Hide(&seen); seen.Equal(&stored) {
+			t.Errorf("%s is not masked", stored.ID())
+		}
+		if other := NewSecrets(&Configuration{}, nil).Unhide(&seen, &stored); other || !seen.Equal(&stored) {
+			t.Errorf("Unhide() of %s = %v, %+v", stored.ID(), other, seen)
+		}
 	}
 }

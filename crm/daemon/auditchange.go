@@ -130,49 +130,27 @@ func (c *changeLog) metadata(ctx context.Context, agent string) *agents.Metadata
 
 // beforeAndAfter shows changes in the language of crm: of each statement that differs, its first line and the lines that the other side has not.
 func beforeAndAfter(c *cib.Configuration, changes []cib.Change, metadata func(agent string) *agents.Metadata) (before, after string) {
+	private := verify.Suspected(func(agent string) (*agents.Metadata, error) { return metadata(agent), nil })
+	old, next := cib.NewSecrets(c, private), cib.NewSecrets(c, private, changes...)
 	var was, is []cibcrm.Item
 	for _, change := range changes[:min(len(changes), shownObjects)] {
 		if o, found := cib.FindObject(c, change.Kind, change.ID); found {
-			was = append(was, masked(change.Kind, change.ID, o, metadata)...)
+			was = append(was, masked(change.Kind, change.ID, o, old)...)
 		}
 		if change.Object != nil {
-			is = append(is, masked(change.Kind, change.ID, *change.Object, metadata)...)
+			is = append(is, masked(change.Kind, change.ID, *change.Object, next)...)
 		}
 	}
 	return unlike(was, is), unlike(is, was)
 }
 
-// masked prints an object without its secrets. Where the agent cannot be asked, every parameter may be one.
-func masked(kind, id string, o cib.Object, metadata func(agent string) *agents.Metadata) []cibcrm.Item {
+// masked prints an object without its secrets.
+func masked(kind, id string, o cib.Object, secrets *cib.Secrets) []cibcrm.Item {
 	o = o.Clone()
+	secrets.Hide(&o)
 	doc, err := cib.Apply(&cib.Document{}, []cib.Change{{Kind: kind, ID: id, Object: &o}})
 	if err != nil {
 		return nil // the cluster refuses it, too
-	}
-	hide := func(sets []cib.AttributeSet, secret func(name string) bool) {
-		for _, set := range sets {
-			for i := range set.Pairs {
-				if p := &set.Pairs[i]; !cib.IsReference(p.Value) && secret(p.Name) {
-					p.Value = cib.Hidden
-				}
-			}
-		}
-	}
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		private := func(name string) bool {
-			meta := metadata(cibcrm.AgentName(r))
-			return meta == nil || cib.SecretName(name) || verify.Private(meta, name)
-		}
-		hide(r.Params, private)
-		for _, op := range r.Operations.List {
-			hide(op.Params, private)
-		}
-	})
-	for _, a := range doc.Config.Alerts {
-		hide(a.Params, cib.SecretName)
-		for _, r := range a.Recipients {
-			hide(r.Params, cib.SecretName)
-		}
 	}
 	return cibcrm.Items(&doc.Config, cibcrm.PrintOptions{})
 }

@@ -54,3 +54,15 @@ func TestAudit_NodeIsGone(t *testing.T) {
 		t.Errorf("Audits() = %+v, want intent and change from the copy", list)
 	}
 }
+
+// A password is masked wherever it stands.
+func TestBeforeAndAfter_Defaults(t *testing.T) {
+	t.Parallel()
+	set := cib.AttributeSet{ID: "s", Pairs: []cib.NVPair{{ID: "p", Name: "password", Value: "CANARY"}}}
+	sets := []cib.AttributeSet{set}
+	next := &cib.Document{Config: cib.Configuration{ResourceDefaults: sets, OpDefaults: sets, Properties: sets, Nodes: []cib.Node{{ID: "1", Name: "n1", Attributes: sets}},
+		Resources: []*cib.Resource{{ID: "db", Class: "ocf", Provider: "x", Type: "db", Meta: sets}}}}
+	if _, after := beforeAndAfter(&cib.Configuration{}, cib.Diff(&cib.Document{}, next), func(string) *agents.Metadata { return nil }); strings.Count(after, cib.Hidden) != 5 {
+		t.Errorf("the record has %s", after)
+	}
+}

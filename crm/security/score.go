@@ -7,10 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )
@@ -70,24 +68,12 @@ func Score(f *Facts) []Finding {
 }
 
 func plainSecrets(f *Facts) (wrong []string) {
-	look := func(id string, sets []cib.AttributeSet, meta *agents.Metadata) {
-		for _, set := range sets {
-			for _, p := range set.Pairs {
-				if p.Value != "" && !cib.IsReference(p.Value) && verify.Private(meta, p.Name) {
-					wrong = append(wrong, fmt.Sprintf("%s of %s stands in the configuration as it is", p.Name, id))
-				}
-			}
+	for _, x := range cib.OpenSecrets(&f.State.Document.Config, verify.Marked(f.Metadata)) {
+		text := fmt.Sprintf("%s of %s stands in the configuration as it is", x.Pair.Name, x.Owner)
+		if !x.Parameter {
+			text += ", and is no parameter: it cannot be sealed, so remove it"
 		}
-	}
-	cib.EachResource(&f.State.Document.Config, func(r, _ *cib.Resource) {
-		var meta *agents.Metadata
-		if f.Metadata != nil && r.Type != "" && len(r.Params) > 0 {
-			meta, _ = f.Metadata(cibcrm.AgentName(r)) // without them the names tell
-		}
-		look(r.ID, r.Params, meta)
-	})
-	for _, a := range f.State.Document.Config.Alerts {
-		look(a.ID, a.Params, nil)
+		wrong = append(wrong, text)
 	}
 	return wrong
 }

@@ -383,7 +383,7 @@ func (s *Shell) cmdShow(c *call) error {
 		return err
 	}
 	if slices.Contains(c.args, "xml") {
-		doc, err := only(cib.WithoutSecrets(w.doc), items)
+		doc, err := only(cib.WithoutSecrets(w.doc, nil), items)
 		if err != nil {
 			return err
 		}

@@ -63,7 +63,7 @@ func TestHistory(t *testing.T) {
 func TestReport(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t).online()
-	c.must("configure", "primitive", "web", "ocf:test:Dummy", "params", "password=hunter2", "token=abc", "port=80")
+	c.must("-F", "configure", "primitive", "web", "ocf:test:Safe", "params", "password=hunter2", "token=abc", "port=80")
 	name := filepath.Join(t.TempDir(), "r")
 	c.must("report", "-f", "2h", name)
 	f, err := os.Open(name + ".tar.gz")

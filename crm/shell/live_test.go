@@ -111,8 +111,13 @@ func newCluster(t testing.TB) *cluster {
 			}
 			return c.audits(q)
 		},
-		Metadata: func(context.Context, string) ([]byte, error) { return nil, fmt.Errorf("no such agent here") },
-		Agents:   func(context.Context, string) ([]string, error) { return []string{"ocf:test:Dummy"}, nil },
+		Metadata: func(_ context.Context, agent string) ([]byte, error) {
+			if agent == "ocf:test:Safe" {
+				return []byte(`<resource-agent name="Safe"><parameters><parameter name="pin" private="1"/><parameter name="port"/></parameters></resource-agent>`), nil
+			}
+			return nil, fmt.Errorf("no such agent here")
+		},
+		Agents: func(context.Context, string) ([]string, error) { return []string{"ocf:test:Dummy"}, nil },
 		AllDecisions: func(_ context.Context, most int) ([]api.Decision, error) {
 			if most == 1 {
 				return pastDecisions[:1], nil

@@ -15,14 +15,15 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/crm/version"
 )
 
 const reportReadme = `This is a report of a Quorate cluster, made on node %s at %s.
 
 The configuration and the history are the same on every node. The log and what the node sees of the others are this
-node's: run "crm report" on the other nodes too where these matter. Parameters whose names say that they are secret are
-written as ******; look through the files before you give them away all the same.
+node's: run "crm report" on the other nodes too where these matter. Passwords, private parameters, and all parameters of an
+agent that this node cannot ask are written as ******; look through the files before you give them away all the same.
 `
 
 // cmdReport packs what is known of the cluster into one file.
@@ -102,7 +103,7 @@ func (s *Shell) reportFiles(c *call) ([]reportFile, error) {
 		return nil, err
 	}
 	node := s.connect().Name(c.ctx)
-	doc := cib.WithoutSecrets(snap.Doc)
+	doc := cib.WithoutSecrets(snap.Doc, verify.Suspected(s.metadataOf(c.ctx)))
 	files := []reportFile{
 		{"README", fmt.Appendf(nil, reportReadme, node, time.Now().Format(time.RFC3339))},
 		{"version", []byte("Quorate " + version.Version + "\n")},

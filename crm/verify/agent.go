@@ -24,6 +24,7 @@ type agentChecker struct {
 	asked     map[string]answer
 	peers     map[string][]*cib.Resource // primitives by agent
 	twins     map[[3]string]bool         // two primitives and what they share: reported
+	secrets   *cib.Secrets
 	problems  []cib.Problem
 }
 
@@ -33,12 +34,14 @@ func Agents(before, after *cib.Document, metadata Metadata) []cib.Problem {
 	cib.EachResource(&before.Config, func(r, _ *cib.Resource) { old[r.ID] = r })
 	k := newAgentChecker(after, metadata)
 	cib.EachResource(&after.Config, func(r, _ *cib.Resource) {
-		if r.Kind != cib.Primitive && r.Kind != cib.Template {
-			return
-		}
+		runs := r.Kind == cib.Primitive || r.Kind == cib.Template
 		x, y := cib.Object{Resource: old[r.ID]}, cib.Object{Resource: r}
-		if x.Resource == nil || !x.Equal(&y) {
+		switch {
+		case !runs && len(r.Params) == 0, x.Resource != nil && x.Equal(&y):
+		case runs:
 			k.resource(r)
+		default:
+			k.private(r)
 		}
 	})
 	return k.problems
@@ -46,6 +49,7 @@ func Agents(before, after *cib.Document, metadata Metadata) []cib.Problem {
 
 func newAgentChecker(doc *cib.Document, metadata Metadata) *agentChecker {
 	k := &agentChecker{doc: doc, templates: templatesOf(doc), metadata: metadata, asked: make(map[string]answer), peers: make(map[string][]*cib.Resource), twins: make(map[[3]string]bool)}
+	k.secrets = cib.NewSecrets(&doc.Config, Marked(func(agent string) (*agents.Metadata, error) { a := k.ask(agent); return a.meta, a.err }))
 	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
 		if r.Kind == cib.Primitive && r.Type != "" {
 			k.peers[AgentName(r)] = append(k.peers[AgentName(r)], r)
@@ -88,7 +92,7 @@ func (k *agentChecker) resource(r *cib.Resource) {
 		return
 	}
 	a := k.ask(agent)
-	k.private(r, a.meta)
+	k.private(r)
 	k.watched(r)
 	switch {
 	case errors.Is(a.err, ErrNoAgent):
@@ -96,6 +100,9 @@ func (k *agentChecker) resource(r *cib.Resource) {
 		hint := fmt.Sprintf("\"crm ra list %s\" lists those of this node", class)
 		if other := new(NoAgentError); errors.As(a.err, &other) && other.Near != "" {
 			hint = fmt.Sprintf("did you mean %s? %s", other.Near, hint)
+		}
+		if len(r.Params) > 0 {
+			hint += "; without the agent only their names tell which parameters are private, and \"crm secret adopt\" seals the others once it is installed"
 		}
 		k.add(cib.Error, r.Pos, r, hint, "there is no agent %s", agent)
 	case a.err != nil && !errors.Is(a.err, ErrNoMetadata):
@@ -120,27 +127,6 @@ func (k *agentChecker) unfencing(r, pattern *cib.Resource, meta *agents.Metadata
 	if r.Kind == cib.Primitive && pattern.Class == "stonith" && on.Automatic && !own && !common {
 		k.add(cib.Warning, r.Pos, r, "say so in the configuration: meta provides=unfencing",
 			"its agent unfences: services start on a node only after %s has given it access", r.ID)
-	}
-}
-
-// StandsOpen ends what is said of a password or key that is no reference.
-const StandsOpen = "is a password or key and stands in the open"
-
-// private names passwords and keys that stand in the open. It warns only: configurations of old are full of them.
-func (k *agentChecker) private(r *cib.Resource, meta *agents.Metadata) {
-	look := func(list []cib.AttributeSet) {
-		for i := range list {
-			for _, p := range list[i].Pairs {
-				if p.Value != "" && !cib.IsReference(p.Value) && Private(meta, p.Name) {
-					k.add(cib.Warning, p.Pos, r, fmt.Sprintf("\"crm secret adopt\" seals it; or put it into a file that only root may read, and write %s=ref:file:/etc/quorate/secrets/NAME", p.Name),
-						"the value of %s "+StandsOpen, p.Name)
-				}
-			}
-		}
-	}
-	look(r.Params)
-	for i := range r.Operations.List {
-		look(r.Operations.List[i].Params)
 	}
 }
 

@@ -258,22 +258,6 @@ func strict(p *cib.Problem, change bool) {
 	}
 }
 
-// Private reports whether a parameter of an agent holds a password or key: by its name, or because the agent's
-// metadata says so.
-func Private(meta *agents.Metadata, parameter string) bool {
-	if cib.SecretName(parameter) {
-		return true
-	}
-	if meta != nil {
-		for i := range meta.Parameters {
-			if meta.Parameters[i].Name == parameter {
-				return meta.Parameters[i].Private
-			}
-		}
-	}
-	return false
-}
-
 // ParameterNames tells which names of parameters mean the same to an agent: it returns the present one of a deprecated.
 func ParameterNames(meta *agents.Metadata) cib.Names {
 	present := make(map[string]string)

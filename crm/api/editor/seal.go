@@ -21,85 +21,37 @@ type openValue struct {
 	pair *cib.NVPair
 }
 
-// eachPair visits the parameters of a resource, of what is in it, and of their operations, or those of an alert and its recipients. id is that of the resource or
-// alert, and place tells the parameters apart.
-func eachPair(o *cib.Object, visit func(id, place string, p *cib.NVPair)) {
-	look := func(id, place string, sets []cib.AttributeSet) {
-		for i := range sets {
-			for j := range sets[i].Pairs {
-				visit(id, id+" "+place+" "+sets[i].Pairs[j].Name, &sets[i].Pairs[j])
-			}
-		}
-	}
-	if a := o.Alert; a != nil {
-		look(a.ID, "", a.Params)
-		for i := range a.Recipients {
-			look(a.ID, a.Recipients[i].ID, a.Recipients[i].Params)
-		}
-	}
-	if o.Resource == nil {
-		return
-	}
-	cib.EachResource(&cib.Configuration{Resources: []*cib.Resource{o.Resource}}, func(r, _ *cib.Resource) {
-		look(r.ID, "", r.Params)
-		for i := range r.Operations.List {
-			look(r.ID, r.Operations.List[i].Name+"-"+r.Operations.List[i].Interval, r.Operations.List[i].Params)
-		}
-	})
-}
-
 // typed finds the passwords and keys that changes bring, in copies of the changed objects. What stood in the open before stays: it is
 // for "crm secret adopt", since whatever uses it is restarted.
 func (b *Live) typed(ctx context.Context, base *cib.Document, changes []cib.Change) ([]cib.Change, []openValue) {
-	agentOf := map[string]string{}
-	note := func(r, _ *cib.Resource) {
-		if agentOf[r.ID] = verify.AgentName(r); agentOf[r.ID] == "" {
-			agentOf[r.ID] = agentOf[r.Template]
-		}
-	}
-	for _, kind := range []bool{true, false} { // templates first
-		cib.EachResource(&base.Config, func(r, parent *cib.Resource) {
-			if kind && r.Kind == cib.Template { // of the others, only those that are changed are asked for
-				note(r, parent)
-			}
-		})
-		for i := range changes {
-			if o := changes[i].Object; o != nil && o.Resource != nil && (o.Resource.Kind == cib.Template) == kind {
-				cib.EachResource(&cib.Configuration{Resources: []*cib.Resource{o.Resource}}, note)
-			}
-		}
-	}
+	secrets := cib.NewSecrets(&base.Config, verify.Marked(func(agent string) (*agents.Metadata, error) { return b.describe(ctx, agent), nil }), changes...)
 	var found []openValue
 	out := slices.Clone(changes)
 	for i := range out {
 		if out[i].Object == nil || out[i].Object.Resource == nil && out[i].Object.Alert == nil {
 			continue
 		}
-		old := map[string][]string{}
-		if was, ok := cib.FindObject(&base.Config, out[i].Kind, out[i].ID); ok {
-			eachPair(&was, func(_, place string, p *cib.NVPair) { old[place] = append(old[place], p.Value) })
-		}
+		was, _ := cib.FindObject(&base.Config, out[i].Kind, out[i].ID)
 		object := out[i].Object.Clone()
-		had := len(found)
-		eachPair(&object, func(id, place string, p *cib.NVPair) {
-			if p.Value == "" || p.Value == cib.Hidden || p.IDRef != "" || cib.IsReference(p.Value) || slices.Contains(old[place], p.Value) ||
-				!cib.SecretName(p.Name) && !b.private(ctx, agentOf[id], p.Name) {
-				return
-			}
-			found = append(found, openValue{Typed{Resource: id, Parameter: p.Name}, p})
-		})
-		if len(found) > had {
-			out[i].Object = &object
+		if list := parameters(secrets.New(&object, &was)); len(list) > 0 {
+			found, out[i].Object = append(found, list...), &object
 		}
 	}
 	return out, found
 }
 
-// private reports whether an agent marks a parameter as private. One that cannot be asked marks none.
-func (b *Live) private(ctx context.Context, agent, parameter string) bool {
-	if agent == "" {
-		return false
+// parameters returns those of the settings in which a reference can stand.
+func parameters(list []cib.Setting) (found []openValue) {
+	for _, x := range list {
+		if x.Parameter {
+			found = append(found, openValue{Typed{Resource: x.Owner, Parameter: x.Pair.Name}, x.Pair})
+		}
 	}
+	return found
+}
+
+// describe returns the metadata of an agent; nil = it cannot be asked.
+func (b *Live) describe(ctx context.Context, agent string) *agents.Metadata {
 	meta, asked := b.agents[agent]
 	if !asked {
 		if b.Metadata != nil {
@@ -112,12 +64,13 @@ func (b *Live) private(ctx context.Context, agent, parameter string) bool {
 		}
 		b.agents[agent] = meta
 	}
-	return verify.Private(meta, parameter)
+	return meta
 }
 
-// named gives each value the name of its secret: that of the parameter, with a number where others use it.
+// named gives each value the name of its secret: that of the parameter, with a number where another parameter uses it.
 func named(found []openValue, after *cib.Document) {
 	taken := map[string]string{} // values by name
+	referred := cib.SecretReferences(&after.Config)
 	for i := range found {
 		x := &found[i]
 		wanted := SecretName(x.Resource, x.Parameter)
@@ -125,7 +78,7 @@ func named(found []openValue, after *cib.Document) {
 			if x.Secret = wanted; n > 1 {
 				x.Secret = fmt.Sprintf("%s-%d", wanted, n)
 			}
-			if other, used := taken[x.Secret]; (!used || other == x.pair.Value) && !usedElsewhere(after, x.Resource, x.Secret) {
+			if other, used := taken[x.Secret]; (!used || other == x.pair.Value) && !slices.Contains(referred, cib.ReferencePrefix+"store:"+x.Secret) {
 				break
 			}
 		}
@@ -217,16 +170,9 @@ func sealFound(st *command.State, out []cib.Change, found []openValue) (list []c
 	return list, told, nil
 }
 
-// usedElsewhere reports whether another resource or alert refers to a secret.
-func usedElsewhere(doc *cib.Document, id, secret string) (used bool) {
-	look := func(other, _ string, p *cib.NVPair) {
-		used = used || other != id && p.Value == cib.ReferencePrefix+"store:"+secret
-	}
-	for _, top := range doc.Config.Resources {
-		eachPair(&cib.Object{Resource: top}, look)
-	}
-	for i := range doc.Config.Alerts {
-		eachPair(&cib.Object{Alert: &doc.Config.Alerts[i]}, look)
-	}
-	return used
+// Adopt returns the document of a state with references in place of the passwords and keys among its parameters, and these sealed to the members.
+func Adopt(st *command.State, private cib.Private) (*cib.Document, []command.Secret, []Typed, error) {
+	doc := st.Document.Clone()
+	list, told, err := sealFound(st, nil, parameters(cib.OpenSecrets(&doc.Config, private)))
+	return doc, list, told, err
 }

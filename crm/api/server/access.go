@@ -111,33 +111,22 @@ func (s *Server) show(r *http.Request, id acl.Identity, st *command.State) (*com
 		return out, nil
 	}
 	if !s.policy(r.Context()).Sees(id) {
-		return withoutSecrets(st), nil
+		return withoutSecrets(st, s.private(r.Context())), nil
 	}
 	return st, nil
 }
 
 // withoutSecrets is the state for who may read the configuration, but not write it.
-func withoutSecrets(st *command.State) *command.State {
+func withoutSecrets(st *command.State, private cib.Private) *command.State {
 	out := *st
-	out.Document = cib.WithoutSecrets(st.Document)
-	hides := func(p command.Pending) bool {
+	out.Document, out.Pending = cib.WithoutSecrets(st.Document, private), slices.Clone(st.Pending)
+	for i := range out.Pending {
+		p := &out.Pending[i]
+		agent := &cib.Resource{Class: p.Class, Provider: p.Provider, Type: p.Type}
+		p.Attributes = maps.Clone(p.Attributes)
 		for name, value := range p.Attributes {
-			if cib.Hides(name, value) {
-				return true
-			}
-		}
-		return false
-	}
-	if slices.ContainsFunc(st.Pending, hides) {
-		out.Pending = slices.Clone(st.Pending)
-		for i := range out.Pending {
-			if p := &out.Pending[i]; hides(*p) {
-				p.Attributes = maps.Clone(p.Attributes)
-				for name, value := range p.Attributes {
-					if cib.Hides(name, value) {
-						p.Attributes[name] = cib.Hidden
-					}
-				}
+			if cib.Hides(name, value) || !strings.HasPrefix(name, "CRM_meta_") && private.Hides(agent, name, value) {
+				p.Attributes[name] = cib.Hidden
 			}
 		}
 	}
@@ -153,24 +142,25 @@ func (s *Server) xmlWithoutSecrets(ctx context.Context, id acl.Identity, data []
 	if err != nil {
 		return nil, err
 	}
-	if out := cib.WithoutSecrets(doc); out != doc {
+	if out := cib.WithoutSecrets(doc, s.private(ctx)); out != doc {
 		data = cibxml.Write(out, cibxml.Options{})
 	}
 	return data, nil
 }
 
-// unhide lets an operator give orders to a resource whose password he sees as cib.Hidden. Any other value there is refused, the right
+// unhide lets an operator give orders to a resource or node whose password he sees as cib.Hidden. Any other value there is refused, the right
 // one too, so that he cannot try them out.
 func (s *Server) unhide(ctx context.Context, id acl.Identity, c *command.Config) error {
 	p := s.policy(ctx)
 	if c == nil || p.Document == nil || p.Sees(id) || p.Reads(id) {
 		return nil
 	}
+	secrets := cib.NewSecrets(&p.Document.Config, s.private(ctx))
 	for _, x := range c.Changes {
-		if x.Kind != cib.KindResource || x.Object == nil || x.Object.Resource == nil {
+		if x.Object == nil {
 			continue
 		}
-		if stored, ok := cib.FindObject(&p.Document.Config, x.Kind, x.ID); ok && cib.Unhide(x.Object.Resource, stored.Resource) {
+		if stored, ok := cib.FindObject(&p.Document.Config, x.Kind, x.ID); ok && secrets.Unhide(x.Object, &stored) {
 			return s.denied(&acl.DeniedError{Identity: id, Verb: acl.ConfigWrite, Object: acl.Object{x.ID}}, api.PathPropose)
 		}
 	}

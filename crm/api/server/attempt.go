@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
@@ -36,7 +37,7 @@ func (s *Server) attempt(r *http.Request, p *acl.Policy, id acl.Identity) *acl.D
 		}
 	case api.PathPropose:
 		e, err := readEntry(r)
-		if err != nil || !errors.As(touched(st, e, s.readsAll(r.Context(), id)).Authorize(p, id, e), &out) {
+		if err != nil || !errors.As(s.touched(r.Context(), st, e, s.readsAll(r.Context(), id)).Authorize(p, id, e), &out) {
 			return nil
 		}
 	}
@@ -59,7 +60,7 @@ func (s *Server) attempt(r *http.Request, p *acl.Policy, id acl.Identity) *acl.D
 
 // touched cuts an entry down to its first change, and returns the part of the state which that is about, as the client sees it. Judged against
 // the whole, the refusal would tell whether he has guessed a hidden value.
-func touched(st *command.State, e *command.Entry, readsAll bool) *command.State {
+func (s *Server) touched(ctx context.Context, st *command.State, e *command.Entry, readsAll bool) *command.State {
 	if e.Config == nil || len(e.Config.Changes) == 0 {
 		return st
 	}
@@ -71,7 +72,7 @@ func touched(st *command.State, e *command.Entry, readsAll bool) *command.State 
 	}
 	part := st.Excerpt(resource, c.ID)
 	if readsAll {
-		return withoutSecrets(part)
+		return withoutSecrets(part, s.private(ctx))
 	}
 	return part.Status()
 }

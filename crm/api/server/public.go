@@ -253,7 +253,7 @@ func (s *Server) definition(w http.ResponseWriter, r *http.Request, id acl.Ident
 		}
 		doc := st.Document
 		if !s.policy(r.Context()).Sees(id) {
-			doc = cib.WithoutSecrets(doc)
+			doc = cib.WithoutSecrets(doc, s.private(r.Context()))
 		}
 		data, err := cibtoml.Write(doc, cibtoml.Options{})
 		if err != nil {

@@ -9,7 +9,9 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/verify"
 )
 
 // Bounds of what is asked about agents for a change.
@@ -48,6 +50,11 @@ func (s *Server) seal(ctx context.Context, st *command.State, e *command.Entry) 
 	}
 }
 
+// private says which parameters are masked for who may not see passwords.
+func (s *Server) private(ctx context.Context) cib.Private {
+	return verify.Suspected(func(agent string) (*agents.Metadata, error) { return s.describe(ctx, agent) })
+}
+
 // describe returns the metadata of an agent of this node.
 func (s *Server) describe(ctx context.Context, agent string) (*agents.Metadata, error) {
 	s.described.mu.Lock()
@@ -58,7 +65,7 @@ func (s *Server) describe(ctx context.Context, agent string) (*agents.Metadata, 
 	if meta, known := s.described.of[agent]; known {
 		return meta, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, metadataTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), metadataTime) // the answer is for other requests, too
 	defer cancel()
 	text, err := s.cfg.Backend.Metadata(ctx, agent)
 	var meta *agents.Metadata

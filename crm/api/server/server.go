@@ -538,7 +538,7 @@ func (s *Server) revision(w http.ResponseWriter, r *http.Request, id acl.Identit
 		return err
 	}
 	if !s.policy(r.Context()).Sees(id) {
-		doc = cib.WithoutSecrets(doc)
+		doc = cib.WithoutSecrets(doc, s.private(r.Context()))
 	}
 	if !strings.Contains(r.Header.Get("Accept"), api.CBOR) {
 		return write(w, r, doc)
