@@ -92,7 +92,7 @@ func (a *Agent) Run(ctx context.Context, req agents.Request, secrets map[string]
 	}
 	spec := subprocess.Spec{
 		Args:  []string{string(req.Operation)},
-		Env:   agents.Environment(a.cfg.Host.On(req.Kept), req, secrets),
+		Env:   agents.Environment(a.cfg.Host.On(req.Kept), guardTrace(req, secrets), secrets),
 		User:  a.cfg.User,
 		Grace: a.cfg.Grace,
 	}

@@ -215,3 +215,16 @@ func TestRealAgents(t *testing.T) {
 		})
 	}
 }
+
+// A guess at a secret could be tested with the hash of an output that has it.
+func TestRun_NoHashOfSecrets(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "p", "Good"), good, 0o755)
+	a := setup(t, dir)
+	for _, secrets := range []map[string]agents.Secret{nil, {"secret": {}}} {
+		if _, exe := a.Run(t.Context(), request("p", "Good", agents.OpMonitor, nil), secrets); (exe.OutputSHA256 == "") != (secrets != nil) {
+			t.Errorf("with %d secrets the hash is %q", len(secrets), exe.OutputSHA256)
+		}
+	}
+}

@@ -123,7 +123,10 @@ func (l *Launcher) RunAgent(ctx context.Context, req agents.Request, program Pro
 		status, rc := startError(err)
 		return agents.Refused(req, status, rc, err.Error()), exe
 	}
-	exe.PID, exe.Cgroup, exe.OutputSHA256 = o.PID, o.Cgroup, o.SHA256
+	exe.PID, exe.Cgroup = o.PID, o.Cgroup
+	if len(secrets) == 0 { // else guesses at a secret that the agent prints could be tested with it
+		exe.OutputSHA256 = o.SHA256
+	}
 	exe.OutputBytes, exe.Killed, exe.Leftover = o.Stdout.Total+o.Stderr.Total, o.Killed, o.Leftover
 
 	redactor := NewRedactor(secrets)

@@ -129,7 +129,12 @@ func reportFiles(p Paths, list []integrity.Change, log *audit.Log) error {
 			continue
 		}
 		if bad = append(bad, c.Path+" "+c.What); len(bad) <= maxReported {
-			_, err := log.Append("file-changed", map[string]any{"file": c.Path, "what": c.What, "was": c.Was, "sha256": c.Now}, true)
+			data := map[string]any{"file": c.Path, "what": c.What}
+			// Settings, secrets and keys have none: records go to others, and a password can be guessed by its digest.
+			if !strings.HasPrefix(c.Path, filepath.Clean(p.Etc)+"/") && filepath.Dir(c.Path) != p.runnerDir() {
+				data["was"], data["sha256"] = c.Was, c.Now
+			}
+			_, err := log.Append("file-changed", data, true)
 			errs = errors.Join(errs, err)
 		}
 	}

@@ -87,3 +87,17 @@ func TestWatch_RPM(t *testing.T) {
 		t.Errorf("Look() = %+v, %v; want a upgraded and b changed", list, err)
 	}
 }
+
+// A record has the digest of a program, and none by which a secret could be guessed.
+func TestReportFiles_NoDigestOfSecrets(t *testing.T) {
+	t.Parallel()
+	p := newMachine(t).paths
+	must(t, os.MkdirAll(p.nodeDir(), 0o700))
+	log, err := audit.Open(audit.Config{Dir: filepath.Join(t.TempDir(), "audit"), Node: "n1", Key: make([]byte, 64)})
+	must(t, err)
+	defer log.Close()
+	must(t, reportFiles(p, []integrity.Change{{Path: filepath.Join(p.Etc, "secrets", "db"), Was: "CANARY", Now: "CANARY"}, {Path: "/usr/sbin/fence_x", Now: "digest"}}, log))
+	if lines, err := log.Lines(1, 1<<20); err != nil || strings.Contains(string(lines), "CANARY") || !strings.Contains(string(lines), "digest") {
+		t.Errorf("the records are %s, %v", lines, err)
+	}
+}

@@ -107,6 +107,7 @@ func (s *Shell) cmdTrace(c *call) error {
 		dir = "trace_ra below the agents' state folder (/var/lib/heartbeat)"
 	}
 	s.info("traced: %s, on the node that runs it, to %s; \"crm resource untrace %s\" ends it", number(traces, "operation"), dir, c.args[0])
+	s.info("a trace has all parameters, passwords too: where these are references only root can read it; remove it afterwards")
 	return nil
 }
 
