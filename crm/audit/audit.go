@@ -197,10 +197,11 @@ type Log struct {
 	size      int64
 	began     time.Time // when its first record was written
 	seq       uint64
-	prev      string // hash of the last line
-	torn      int64  // offset of a torn tail, -1 = none
-	uncovered int    // records since the last checkpoint
-	broken    error  // after which nothing is written any more
+	prev      string     // hash of the last line
+	torn      int64      // offset of a torn tail, -1 = none
+	uncovered int        // records since the last checkpoint
+	lost      *BadRecord // what hold has found, until Check returns it
+	broken    error      // after which nothing is written any more
 
 	// syncing is held during a sync; taken before writing.
 	syncing sync.Mutex
@@ -493,6 +494,9 @@ func (l *Log) append(event string, data map[string]any) error {
 	if l.broken != nil {
 		return l.broken
 	}
+	if l.hold() != nil && l.broken != nil { // else the record goes where it can, and Check tells of the error
+		return l.broken
+	}
 	if l.torn >= 0 {
 		if err := l.repair(); err != nil {
 			return err
@@ -646,31 +650,39 @@ func (l *Log) Head() Head {
 // Path is that of a file of the log.
 func (l *Log) Path(name string) string { return filepath.Join(l.cfg.Dir, name) }
 
-// Check looks whether the file that is being written is still there with all that was written to it. If it was cut or replaced, the log
-// goes on in a new file, so that nothing more is lost, and names the damage. It returns it once.
+// Check returns, once, that the file which was being written has been cut, replaced or removed.
 func (l *Log) Check() (*BadRecord, error) {
 	l.writing.Lock()
 	defer l.writing.Unlock()
+	err := l.hold()
+	bad := l.lost
+	l.lost = nil
+	return bad, err
+}
+
+// hold looks whether the file that is being written is still there with all that was written to it. If not, the log goes on in a new
+// file, so that nothing more is lost, and names the damage. The caller holds writing.
+func (l *Log) hold() error {
 	f, ok := l.file.(*os.File)
 	if !ok || l.broken != nil || l.torn >= 0 {
-		return nil, nil
+		return nil
 	}
 	own, err := f.Stat()
 	if err != nil {
-		return nil, fmt.Errorf("look after the audit log: %w", err)
+		return fmt.Errorf("look after the audit log: %w", err)
 	}
 	there, err := os.Lstat(f.Name())
 	if err == nil && os.SameFile(own, there) && there.Size() == l.size {
-		return nil, nil
+		return nil
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("look after the audit log: %w", err)
+		return fmt.Errorf("look after the audit log: %w", err)
 	}
-	bad := &BadRecord{Seq: l.seq, File: l.name, Reason: "the file was cut, replaced or removed while it was written"}
-	if err := l.rotate(); err != nil {
-		return bad, err
+	l.lost = &BadRecord{Seq: l.seq, File: l.name, Reason: "the file was cut, replaced or removed while it was written"}
+	if err := errors.Join(os.MkdirAll(l.cfg.Dir, 0o700), l.rotate()); err != nil {
+		return err
 	}
-	return bad, l.write(EventDamaged, map[string]any{"file": bad.File, "seq": bad.Seq, "reason": bad.Reason})
+	return l.write(EventDamaged, map[string]any{"file": l.lost.File, "seq": l.lost.Seq, "reason": l.lost.Reason})
 }
 
 // Run syncs records and writes the timed checkpoints until ctx ends. It returns an error when the log is
@@ -716,6 +728,7 @@ func (l *Log) Checkpoint() error {
 		defer l.writing.Unlock()
 		return l.broken
 	}
+	_ = l.hold() // Check tells of the error
 	err := l.checkpoint()
 	seq := l.seq
 	l.writing.Unlock()

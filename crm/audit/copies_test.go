@@ -34,7 +34,7 @@ func copyAll(t *testing.T, c *Copies, member uint16, l *Log) (found []string) {
 		if next > l.Head().Seq {
 			return found
 		}
-		if step%2 == 0 {
+		if step%2 == 0 || contradiction != "" {
 			lines, err = l.Lines(next, 1500)
 			check(t, err)
 		}
@@ -104,7 +104,7 @@ func TestCopies_CutLog(t *testing.T) {
 		l = open(t, Config{Dir: d})
 		fill(t, l, grown)
 		found := append(copyAll(t, c, 7, l), copyAll(t, &Copies{Dir: c.Dir}, 7, l)...)
-		if got := verified(t, c); len(found) != 1 || len(got) != 2 || got[0] != "1-20" || c.copyOf(7, 1).Contradiction() == "" {
+		if got := verified(t, c); len(found) != 1 || len(got) != 2 || got[0] != "1-20" || c.copyOf(7, 1).Contradiction() != "record 16 is not the one that was copied" {
 			t.Errorf("grown by %d: copies %v, contradictions %q", grown, got, found)
 		}
 	}
@@ -147,5 +147,60 @@ func TestPatrol(t *testing.T) {
 		if found, _ := p.Look(); len(found) != want {
 			t.Errorf("Look() without a file = %v, want %d", found, want)
 		}
+	}
+}
+
+// A copy that lacks its beginning, its end or everything fails its check, also after a restart; one that was pruned does not.
+func TestCopies_Lacking(t *testing.T) {
+	t.Parallel()
+	for name, harm := range map[string]func(files []string){
+		"end":       func(files []string) { edit(t, files[len(files)-1], func([]byte) []byte { return nil }) },
+		"beginning": func(files []string) { check(t, os.Remove(files[0])) },
+		"folder":    func(files []string) { check(t, os.RemoveAll(filepath.Dir(files[0]))) },
+	} {
+		c, l := &Copies{Dir: dir(t), MaxSize: 32 << 10}, open(t, Config{Dir: dir(t)})
+		fill(t, l, 200)
+		copyAll(t, c, 7, l)
+		check(t, c.Settle())
+		if got := verified(t, &Copies{Dir: c.Dir}); len(got) != 1 || !strings.HasSuffix(got[0], "-200") || got[0] == "1-200" {
+			t.Fatalf("a pruned copy: %v", got)
+		}
+		files, _ := filepath.Glob(filepath.Join(c.Dir, "*", "*.jsonl"))
+		harm(files)
+		for _, c := range []*Copies{c, {Dir: c.Dir}} {
+			if got := verified(t, c); len(got) != 1 || !strings.Contains(got[0], "missing") {
+				t.Errorf("without its %s: %v", name, got)
+			}
+		}
+	}
+}
+
+// No record goes into a file that was replaced or removed.
+func TestLog_FileTakenAway(t *testing.T) {
+	t.Parallel()
+	l := open(t, Config{Dir: dir(t)})
+	fill(t, l, 3)
+	check(t, os.Remove(l.Path(fileName(1))))
+	head, err := l.Append("change", nil, true)
+	check(t, err)
+	if hash, _ := l.HashOf(head.Seq); hash != head.Hash {
+		t.Error("the record is in no file")
+	}
+	if bad, err := l.Check(); bad == nil || err != nil {
+		t.Errorf("Check() = %v, %v", bad, err)
+	}
+}
+
+// A torn tail that is marked is no damage.
+func TestRead_Recovered(t *testing.T) {
+	t.Parallel()
+	d := dir(t)
+	l := open(t, Config{Dir: d})
+	fill(t, l, 3)
+	check(t, l.Close())
+	edit(t, filepath.Join(d, fileName(1)), func(b []byte) []byte { return b[:len(b)-40] })
+	open(t, Config{Dir: d})
+	if skipped, err := Read(d, func(Record) error { return nil }); skipped != 0 || err != nil {
+		t.Errorf("Read() = %d, %v", skipped, err)
 	}
 }

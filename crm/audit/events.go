@@ -39,7 +39,7 @@ var Events = []Event{
 	{2, EventRecovered, Notice, Host, "a record that a crash had cut off was marked"},
 	{3, EventDamaged, Critical, Host, "the end of the log was damaged in a way that no crash explains"},
 	{4, EventPruned, Notice, Host, "old records were removed, as `[audit]` has it"},
-	{5, "audit-lost", Critical, Host, "this log, or that of the node named, lacks a record that the cluster knows: it was changed or cut"},
+	{5, EventLost, Critical, Host, "this log, or that of the node named, lacks a record that the cluster knows: it was changed or cut"},
 	{6, EventDropped, Error, Host, "so many records could not be written, as the disk was full or hung"},
 	{10, "daemon-start", Notice, Process, "`quorated` was started"},
 	{11, "daemon-stop", Notice, Process, "`quorated` has ended in order"},

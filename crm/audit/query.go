@@ -17,12 +17,16 @@ type Query struct {
 	Event    string    `json:"event,omitempty"`    // "" = all
 	Resource string    `json:"resource,omitempty"` // records about it, and changes of it or of what is on it
 	Since    time.Time `json:"since,omitzero"`
+	Until    time.Time `json:"until,omitzero"`
 	Last     int       `json:"last,omitempty"` // at most so many, the newest; 0 = as many as fit
 	// Verify checks the whole chain instead of listing records. Known is the newest record that the cluster knows; Seq 0 = none.
 	Verify bool `json:"verify,omitempty"`
 	Known  Head `json:"known,omitzero"`
-	// Newest asks for the newest record that was written and nothing else. With Node only that node is asked.
+	// Newest asks for the newest record that was written and nothing else. With Node only that node is asked, and with Copies
+	// its keepers say whether its log has contradicted them.
 	Newest bool `json:"newest,omitempty"`
+	// Records asks for those with these numbers and nothing else; the log is not checked.
+	Records []uint64 `json:"records,omitempty"`
 	// Copies asks for what other nodes keep of the logs, too.
 	Copies bool `json:"copies,omitempty"`
 }
@@ -32,7 +36,7 @@ type Answer struct {
 	Node  string   `json:"node"`            // by its name in the cluster
 	Lines []string `json:"lines,omitempty"` // records as they were written, oldest first
 	Left  int      `json:"left,omitempty"`  // older ones that match and are left out
-	// Report is for Verify, and says what is whole. Bad is the first thing that is not, also beside Lines.
+	// Report says what is whole. Bad is the first thing that is not, also beside Lines.
 	Report *Report `json:"report,omitempty"`
 	Bad    string  `json:"bad,omitempty"`
 	Error  string  `json:"error,omitempty"` // why there is no answer
@@ -60,7 +64,7 @@ func (a *Answer) Halve() {
 
 // Matches reports whether a record is asked for.
 func (q *Query) Matches(r *Record) bool {
-	return (q.Event == "" || r.Event == q.Event) && !r.Time.Before(q.Since) &&
+	return (q.Event == "" || r.Event == q.Event) && !r.Time.Before(q.Since) && (q.Until.IsZero() || !r.Time.After(q.Until)) &&
 		(q.Resource == "" || r.Text("resource") == q.Resource || r.Text("object") == q.Resource || changes(r, q.Resource))
 }
 
@@ -80,6 +84,9 @@ func Ask(dir string, q Query) (*Answer, error) { return ask(dir, q, Expect{}) }
 
 func ask(dir string, q Query, expect Expect) (*Answer, error) {
 	out := &Answer{Node: q.Node}
+	if len(q.Records) > 0 {
+		return out, pick(dir, q.Records[:min(len(q.Records), maxPicked)], out)
+	}
 	if q.Known.Seq > 0 {
 		expect.Heads = []Head{q.Known}
 	}
@@ -102,13 +109,27 @@ func ask(dir string, q Query, expect Expect) (*Answer, error) {
 	if errors.As(err, &bad) {
 		out.Bad, err = bad.Error(), nil
 	}
-	if q.Verify {
-		out.Report = &report
-	} else if bad != nil { // the check has ended there
+	if out.Report = &report; !q.Verify && bad != nil { // the check has ended there
 		out.Lines, out.Left, size = nil, 0, 0
 		_, err = Read(dir, list)
 	}
 	return out, err
+}
+
+// maxPicked bounds the records that are asked for by number.
+const maxPicked = 8
+
+// pick puts the records with these numbers into an answer.
+func pick(dir string, numbers []uint64, out *Answer) (err error) {
+	for _, seq := range numbers {
+		err = errors.Join(err, eachLink(dir, seq, func(l link, line []byte) bool {
+			if l.seq == seq {
+				out.Lines = append(out.Lines, string(line))
+			}
+			return false
+		}))
+	}
+	return err
 }
 
 // Ask answers a query. Files that lack what was written to them, as they were cut or replaced, are not taken for whole.

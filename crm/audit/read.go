@@ -34,8 +34,11 @@ func (r *Record) Text(name string) string {
 	}
 }
 
+// Hash is that by which the next record and the cluster know it.
+func (r *Record) Hash() string { return lineHash(r.Line) }
+
 // Read gives each whole record of a log to f, oldest first, until f returns an error. It checks each record by itself
-// but not the chain (Verify does); what is no record is skipped and counted.
+// but not the chain (Verify does); what is no record is skipped, and counted unless it is marked as a torn tail.
 func Read(dir string, f func(Record) error) (skipped int, err error) {
 	names, err := fileNames(dir)
 	if err != nil {
@@ -68,6 +71,7 @@ func readFile(path string, f func(Record) error) (skipped int, err error) {
 	}
 	defer file.Close()
 	in := bufio.NewReaderSize(file, 64<<10)
+	torn := 0 // lines since the last record
 	for {
 		line, whole, err := readLine(in)
 		if err != nil {
@@ -79,8 +83,13 @@ func readFile(path string, f func(Record) error) (skipped int, err error) {
 		r, err := Parse(line)
 		if err != nil {
 			skipped++
+			torn++
 			continue
 		}
+		if r.Event == EventRecovered {
+			skipped -= torn
+		}
+		torn = 0
 		if err := f(r); err != nil {
 			return skipped, err
 		}

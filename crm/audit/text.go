@@ -75,7 +75,7 @@ func fieldText(v any) string {
 // Failed reports whether the record tells of something that was refused or went wrong.
 func (r *Record) Failed() bool {
 	switch r.Event {
-	case "denied", "join-refused", "audit-lost", "agent-interrupted", "anomaly", EventDropped, EventDamaged:
+	case "denied", "join-refused", EventLost, "agent-interrupted", "anomaly", EventDropped, EventDamaged:
 		return true
 	case "agent-run", "fence-run":
 		// 7 is the answer of a probe that finds nothing, 8 that of a promoted instance.

@@ -12,15 +12,21 @@ import (
 	"slices"
 )
 
+// EventLost says that a log lacks a record that others know.
+const EventLost = "audit-lost"
+
 // BadRecord is the first record that is not as it was written.
 type BadRecord struct {
-	Seq    uint64 // number of the record that should stand there
+	Seq    uint64 // number of the record that should stand there; 0 = Reason tells
 	File   string
 	Offset int64 // of the line in the file
 	Reason string
 }
 
 func (b *BadRecord) Error() string {
+	if b.Seq == 0 {
+		return b.Reason
+	}
 	if b.File == "" {
 		return fmt.Sprintf("record %d: %s", b.Seq, b.Reason)
 	}
@@ -49,6 +55,8 @@ type Report struct {
 	Checkpoints uint64
 	Signed      uint64 // number of the last record that a checkpoint covers
 	Recovered   int    // torn tails that were marked
+	// Lost has, by the id of another node, how its log has contradicted the copy that the writer of this log keeps.
+	Lost map[uint16]string `json:",omitempty"`
 }
 
 // Verify reads a whole log, which need not be closed, and checks every record. A log that was changed gives
@@ -212,6 +220,12 @@ func (v *verifier) line(line []byte, whole bool) error {
 		}
 		v.report.Checkpoints++
 		v.report.Signed = r.seq
+	}
+	if r.event == EventLost && r.number("node_id") > 0 {
+		if v.report.Lost == nil {
+			v.report.Lost = map[uint16]string{}
+		}
+		v.report.Lost[uint16(r.number("node_id"))] = fmt.Sprint(r.data["reason"])
 	}
 	if v.pruned.needed.seq == r.seq {
 		v.pruned.needed.prev = r.prev

@@ -77,6 +77,11 @@ func keepersOf(s *command.State, node string) (out []membership.NodeID) {
 
 // Run sends what is new in the log until ctx ends.
 func (c *auditCopies) Run(ctx context.Context) {
+	defer func() {
+		if err := c.kept.Settle(); err != nil {
+			c.d.log.Warn("copy of an audit log", "error", err)
+		}
+	}()
 	wanted := map[membership.NodeID]uint64{}
 	for {
 		select {
@@ -147,7 +152,7 @@ func (c *auditCopies) take(ctx context.Context, from membership.NodeID, o *copyO
 	}
 	if s, _ := c.d.loop.State(ctx, false); s != nil && contradiction != "" {
 		name := nameOf(s, nil, uint16(from))
-		c.d.note("audit-lost", map[string]any{"name": name, "reason": contradiction})
+		c.d.note(audit.EventLost, map[string]any{"name": name, "node_id": int(from), "reason": contradiction})
 		err = errors.Join(err, c.d.paths.keepChanged([]string{fmt.Sprintf("the audit log of %s was changed or cut: %s", name, contradiction)}))
 	}
 	if err != nil {
@@ -178,7 +183,14 @@ func (c *auditCopies) ask(ctx context.Context, question []byte) ([]byte, error) 
 			continue
 		}
 		m, q, contradiction := &s.Members[at], asked.Query, x.Contradiction()
-		if !q.Verify && !m.Removed && contradiction == "" && slices.Contains(asked.Present, m.Name) {
+		contradicts := fmt.Sprintf("in the log of %s, %s; what it had before is in %s", m.Name, contradiction, x.Dir)
+		if q.Newest {
+			if m.Name == q.Node && !m.Removed && contradiction != "" {
+				out = append(out, &audit.Answer{Node: m.Name, Keeper: c.d.name, Bad: contradicts})
+			}
+			continue
+		}
+		if !q.Verify && len(q.Records) == 0 && !m.Removed && contradiction == "" && slices.Contains(asked.Present, m.Name) {
 			continue
 		}
 		if q.Node, q.Known = m.Name, (audit.Head{}); !m.Removed && contradiction == "" {
@@ -189,7 +201,7 @@ func (c *auditCopies) ask(ctx context.Context, question []byte) ([]byte, error) 
 			a = &audit.Answer{Node: m.Name, Error: err.Error()}
 		}
 		if a.Keeper = c.d.name; q.Verify && a.Bad == "" && contradiction != "" && !m.Removed {
-			a.Bad = fmt.Sprintf("in the log of %s, %s; what it had before is in %s", m.Name, contradiction, x.Dir)
+			a.Bad = contradicts
 		}
 		if m.Removed && slices.ContainsFunc(s.Members, func(o command.Member) bool { return o.Name == m.Name && o.Joined > m.Joined }) {
 			a.Former = m.NodeID

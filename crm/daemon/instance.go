@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/agents/runner"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/controller"
@@ -410,7 +411,7 @@ func (d *instance) continued(ctx context.Context, known command.AuditHead) bool 
 	if hash != known.Hash {
 		lost = fmt.Sprintf("the audit log of %s was changed or cut: the cluster knows a record %d that is not in it (crm audit verify)", d.name, known.Seq)
 		d.log.Error(lost)
-		d.note("audit-lost", map[string]any{"record": known.Seq, "known": known.Hash, "found": hash})
+		d.note(audit.EventLost, map[string]any{"record": known.Seq, "known": known.Hash, "found": hash})
 		// Alert agents are called as for other changed files, and each node shows it.
 		if err := d.paths.keepChanged([]string{fmt.Sprintf("the audit log was changed or cut: record %d, which the cluster knows, is not in it", known.Seq)}); err != nil {
 			d.log.Error("audit log", "error", err)

@@ -20,11 +20,11 @@ import (
 
 func auditLevel() *level {
 	return &level{name: "audit", help: "The audit log of this node: every change, agent run, fencing, join and refusal, in a hash chain.", commands: []*row{
-		{name: "verify", args: "[--all | --dir FOLDER] [--pruned]", json: true, example: "crm audit verify", help: "check the chain, the signatures, and the newest record that the cluster knows", run: (*Shell).cmdAuditVerify},
-		{name: "show", args: "[--last N] [--event NAME] [--resource NAME] [--since TIME] [--all | --dir FOLDER]", json: true, example: "crm audit show --all --since 24h --resource web",
+		{name: "verify", args: "[--all | --dir FOLDER [--until TIME]] [--pruned]", json: true, example: "crm audit verify", help: "check the chain, the signatures, and the newest record that the cluster knows", run: (*Shell).cmdAuditVerify},
+		{name: "show", args: "[--last N] [--event NAME] [--resource NAME] [--since TIME] [--until TIME] [--all | --dir FOLDER]", json: true, example: "crm audit show --all --since 24h --resource web",
 			help: "list records, oldest first", run: (*Shell).cmdAuditShow},
 		{name: "forward", args: "[--once] [--dir FOLDER] TARGET...", example: "crm audit forward journald syslog+tls://logs.example.com", help: "send all records to journald, auditd, syslog, Graylog, OpenTelemetry or files, and go on as they come; a receiver that is down misses none", run: (*Shell).cmdAuditForward},
-		{name: "report", args: "[--since TIME] [--all | --dir FOLDER]", json: true, example: "crm audit report --since 24h", help: "sum up: who changed what, what was refused, fenced, and failed", run: (*Shell).cmdAuditReport},
+		{name: "report", args: "[--since TIME] [--until TIME] [--all | --dir FOLDER]", json: true, example: "crm audit report --since 24h", help: "sum up: who changed what, what was refused, fenced, and failed", run: (*Shell).cmdAuditReport},
 	}}
 }
 
@@ -48,7 +48,7 @@ func (s *Shell) auditQuery(c *call) (*auditQuery, error) {
 			q.pruned, q.all = q.pruned || name == "--pruned", q.all || name == "--all"
 			continue
 		}
-		if !slices.Contains([]string{"--dir", "--event", "--resource", "--since", "--last"}, name) {
+		if !slices.Contains([]string{"--dir", "--event", "--resource", "--since", "--until", "--last"}, name) {
 			return nil, c.usage("%q is not known", c.args[i])
 		}
 		if !has {
@@ -71,12 +71,16 @@ func (s *Shell) auditQuery(c *call) (*auditQuery, error) {
 			}
 		case "--resource":
 			q.Resource = value
-		case "--since":
-			at, err := parseSince(value, time.Now())
+		case "--since", "--until":
+			at, err := parseTime(value, time.Now())
 			if err != nil {
 				return nil, c.usage("%v", err)
 			}
-			q.Since = at
+			if name == "--since" {
+				q.Since = at
+			} else {
+				q.Until = at
+			}
 		case "--last":
 			n, err := strconv.Atoi(value)
 			if err != nil || n < 1 {
@@ -86,19 +90,6 @@ func (s *Shell) auditQuery(c *call) (*auditQuery, error) {
 		}
 	}
 	return q, nil
-}
-
-// parseSince reads a duration back from now, or a date with or without a time of day.
-func parseSince(text string, now time.Time) (time.Time, error) {
-	if d, err := time.ParseDuration(text); err == nil && d >= 0 {
-		return now.Add(-d), nil
-	}
-	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
-		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
-			return at, nil
-		}
-	}
-	return time.Time{}, failf("bad-time", "%q is no time: 90m, 24h, 2026-03-01, \"2026-03-01 12:00\"", text)
 }
 
 // auditError explains why a log cannot be read.
@@ -156,8 +147,20 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 		return s.verifyAll(c, q)
 	}
 	expect := audit.Expect{Pruned: q.pruned}
-	compared := s.auditHead(c.ctx, q.dir, q.elsewhere, &expect)
+	var compared string
+	if !q.elsewhere {
+		compared = s.auditHead(c.ctx, &expect)
+	}
 	rep, err := audit.Verify(q.dir, expect)
+	switch {
+	case err != nil:
+	case rep.Records == 0:
+		err = &audit.BadRecord{Seq: 1, Reason: "missing: there is no record at all"}
+	case q.elsewhere:
+		compared, err = s.compareFolder(c.ctx, q, &rep)
+	default:
+		err = s.contradicted(c.ctx)
+	}
 	var bad *audit.BadRecord
 	if v := (auditView{Records: rep.Records, Files: rep.Files, First: rep.First.Seq, Last: rep.Last.Seq, Signed: rep.Signed, Recovered: rep.Recovered, Compared: compared}); q.json && (err == nil || errors.As(err, &bad)) {
 		v.Intact = err == nil
@@ -166,7 +169,7 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 		}
 	}
 	if errors.As(err, &bad) {
-		if !q.json {
+		if !q.json && bad.Seq > rep.Last.Seq {
 			s.printf("%d records are as they were written, up to record %d.\n", rep.Records, rep.Last.Seq)
 		}
 		return hint(fmt.Errorf("the audit log in %s was changed or is damaged: %w", q.dir, bad), "keep the folders as they are, and compare them with what was sent elsewhere")
@@ -187,8 +190,8 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 	return nil
 }
 
-// auditHead asks the cluster for the newest record that it knows of the log in dir, which may be another node's, and says what it got.
-func (s *Shell) auditHead(ctx context.Context, dir string, elsewhere bool, expect *audit.Expect) string {
+// auditHead asks the cluster for the newest record that it knows of this node's log, and says what it got.
+func (s *Shell) auditHead(ctx context.Context, expect *audit.Expect) string {
 	cl, err := s.live()
 	if err != nil {
 		return "Not compared with the cluster: " + err.Error()
@@ -202,14 +205,6 @@ func (s *Shell) auditHead(ctx context.Context, dir string, elsewhere bool, expec
 	st, err := cl.State(ctx, false)
 	if err != nil {
 		return "Not compared with the cluster: " + err.Error()
-	}
-	if elsewhere {
-		for node, head := range st.AuditHeads {
-			if hash, err := audit.HashOf(dir, head.Seq); err == nil && hash == head.Hash {
-				return fmt.Sprintf("It is the log of %s: record %d is the one that the cluster knows.", node, head.Seq)
-			}
-		}
-		return "Not compared with the cluster: it knows no record of this log. It may be a copy from before, or of a node whose log was changed."
 	}
 	head, ok := st.AuditHeads[l.Node]
 	if !ok {
@@ -332,7 +327,7 @@ func (s *Shell) cmdAuditReport(c *call) error {
 				failed[r.Text("resource")+" "+r.Text("operation")+": "+cmp.Or(r.Text("reason"), "exit code "+rc)]++
 			}
 		case "fence-start", "agent-interrupted", "token-issued", "node-joined", "join-refused", "key-received", "key-dropped",
-			"certificate-renewed", "daemon-start", "daemon-stop", "anomaly", "audit-lost", "file-changed", audit.EventDropped, audit.EventRecovered, audit.EventDamaged:
+			"certificate-renewed", "daemon-start", "daemon-stop", "anomaly", audit.EventLost, "file-changed", audit.EventDropped, audit.EventRecovered, audit.EventDamaged:
 			notable = q.note(notable, &r)
 		}
 		return c.ctx.Err()

@@ -29,6 +29,9 @@ func (s *Shell) askAll(ctx context.Context, q *auditQuery) (list []audit.Answer,
 	if err != nil {
 		return nil, nil, err
 	}
+	if q.Verify {
+		list = crossCheck(st, list)
+	}
 	for i := range list {
 		if list[i].Error != "" {
 			silent = append(silent, fmt.Sprintf("%s: %s", whoseLog(&list[i]), list[i].Error))
@@ -139,12 +142,15 @@ func (s *Shell) verifyAll(c *call, q *auditQuery) error {
 	for _, text := range silent {
 		s.warn("%s", text)
 	}
-	if len(bad) > 0 {
+	if bad = slices.Compact(bad); len(bad) > 0 {
 		return hint(fmt.Errorf("the audit logs of these nodes were changed or are damaged: %s", strings.Join(bad, ", ")), "keep the folders as they are, and compare them with what was sent elsewhere")
 	}
 	st, err := s.liveState(c.ctx)
 	if err != nil {
 		return err
+	}
+	for _, text := range vanished(st, list) {
+		s.warn("%s", text)
 	}
 	var unchecked []string
 	for _, m := range st.Members {

@@ -206,6 +206,14 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	if d, err := time.ParseDuration(strings.TrimPrefix(text, "-")); err == nil {
 		return now.Add(-d), nil
 	}
+	if days, ok := strings.CutSuffix(strings.TrimPrefix(text, "-"), "d"); ok {
+		if n, err := strconv.ParseUint(days, 10, 16); err == nil {
+			return now.Add(-time.Duration(n) * 24 * time.Hour), nil
+		}
+	}
+	if back, ok := map[string]int{"today": 0, "yesterday": 1}[text]; ok {
+		return time.Date(now.Year(), now.Month(), now.Day()-back, 0, 0, 0, 0, now.Location()), nil
+	}
 	for _, form := range timeForms {
 		t, err := time.ParseInLocation(form, text, now.Location())
 		if err != nil {
@@ -219,7 +227,7 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 		}
 		return t, nil
 	}
-	return time.Time{}, failf("bad-time", "%q is no time: type 15:04, \"2026-01-31 15:04\", \"Jan 31 15:04\", or 2h for two hours ago", text)
+	return time.Time{}, failf("bad-time", "%q is no time: type 15:04, \"2026-01-31 15:04\", \"Jan 31 15:04\", yesterday, or 2h or 3d for so long ago", text)
 }
 
 func (s *Shell) cmdLimit(c *call) error {
