@@ -17,7 +17,7 @@ func TestParseTime(t *testing.T) {
 	for text, want := range map[string]string{
 		"9:15": "2026-03-04T09:15:00Z", "3pm": "2026-03-04T15:00:00Z", "2h": "2026-03-04T10:30:00Z", "-90m": "2026-03-04T11:00:00Z",
 		"2025-12-31 23:59": "2025-12-31T23:59:00Z", "2025/12/31 23:59": "2025-12-31T23:59:00Z", "Jan 31 15:04": "2026-01-31T15:04:00Z", "Feb 2": "2026-02-02T00:00:00Z",
-		"2026-01-01T00:00:00+02:00": "2026-01-01T00:00:00+02:00", "yesterday": "", "25:00": "",
+		"2026-01-01T00:00:00+02:00": "2026-01-01T00:00:00+02:00", "yesterday": "2026-03-03T00:00:00Z", "soon": "", "25:00": "",
 	} {
 		got, err := parseTime(text, now)
 		if (err == nil) != (want != "") || err == nil && got.Format(time.RFC3339) != want {
@@ -51,7 +51,7 @@ func TestHistory(t *testing.T) {
 		}
 	}
 	for _, test := range []struct{ line, want string }{
-		{"history limit yesterday", "is no time"}, {"history limit 15:00 14:00", "is not after"}, {"history exclude (", "missing closing"},
+		{"history limit soon", "is no time"}, {"history limit 15:00 14:00", "is not after"}, {"history exclude (", "missing closing"},
 		{"history node n9", "node n9 is not in the cluster"}, {"history resource nosuch", "resource not found"}, {"history events 0", "is no number"},
 		{"history session save x", "crm report"}, {"history show 99", "no revision 99"}, {"report -f never", "is no time"}, {"report -x", "not known"},
 	} {

@@ -68,11 +68,16 @@ func newFixture(t *testing.T) *fixture {
 		Recover: func(context.Context, api.RecoverRequest, string) (api.RecoverReply, error) {
 			return api.RecoverReply{}, nil
 		},
-		Run:       func(context.Context, api.RunRequest, string) (api.RunReply, error) { return api.RunReply{}, nil },
-		Alert:     func(context.Context, api.AlertRequest) (api.AlertReply, error) { return api.AlertReply{}, nil },
-		Init:      func(context.Context, api.InitRequest) error { return nil },
-		Join:      func(context.Context, api.JoinRequest) error { return nil },
-		Metadata:  func(context.Context, string) ([]byte, error) { return nil, nil },
+		Run:   func(context.Context, api.RunRequest, string) (api.RunReply, error) { return api.RunReply{}, nil },
+		Alert: func(context.Context, api.AlertRequest) (api.AlertReply, error) { return api.AlertReply{}, nil },
+		Init:  func(context.Context, api.InitRequest) error { return nil },
+		Join:  func(context.Context, api.JoinRequest) error { return nil },
+		Metadata: func(_ context.Context, agent string) ([]byte, error) {
+			if agent != "ocf:heartbeat:Dummy" {
+				return nil, nil
+			}
+			return []byte(`<resource-agent name="Dummy"><parameters><parameter name="state"/></parameters></resource-agent>`), nil
+		},
 		Agents:    func(context.Context, string) ([]string, error) { return nil, nil },
 		Decisions: func(context.Context, int) ([]api.Decision, error) { return nil, nil },
 		Figures:   func() api.Figures { return api.Figures{} },

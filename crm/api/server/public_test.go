@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/crm/verify"
 )
 
 // What is misspelt is named, and nothing is done.
@@ -183,7 +182,7 @@ func TestRefusal_NamesTheAttempt(t *testing.T) {
 	stop := func(c *cib.Configuration) {
 		cib.SetValue(c, &c.Resources[0].Meta, "web-meta", "target-role", "Stopped")
 	}
-	for role, seen := range map[string]*command.State{"monitor": f.state.Status(), "reader": withoutSecrets(f.state, verify.Suspected(nil))} {
+	for role, seen := range map[string]*command.State{"monitor": f.state.Status(), "reader": withoutSecrets(f.state, f.s.private(t.Context()))} {
 		for _, row := range []struct {
 			path string
 			body any
@@ -244,7 +243,7 @@ func TestOperator_HiddenPassword(t *testing.T) {
 	if w := f.ask(callers()["operator"], "POST", api.PathPropose, edited(f.state, stop)); w.Code != http.StatusForbidden {
 		t.Errorf("with the password guessed: %d %s", w.Code, w.Body)
 	}
-	w := f.ask(callers()["operator"], "POST", api.PathPropose, edited(withoutSecrets(f.state, verify.Suspected(nil)), stop))
+	w := f.ask(callers()["operator"], "POST", api.PathPropose, edited(withoutSecrets(f.state, f.s.private(t.Context())), stop))
 	if v, _ := cib.Value(f.state.Document.Config.Resources[0].Params, "password"); w.Code != http.StatusOK || v != "hunter2" {
 		t.Errorf("as he sees it: %d %s, then the password is %q", w.Code, w.Body, v)
 	}
@@ -256,6 +255,7 @@ func TestReader_UnknownAgent(t *testing.T) {
 	st := *f.state
 	st.Document = st.Document.Clone()
 	r := st.Document.Config.Resources[0]
+	r.Type = "Nothing"
 	cib.SetValue(&st.Document.Config, &r.Params, "web-params", "pin", "CANARY")
 	cib.SetValue(&st.Document.Config, &st.Document.Config.ResourceDefaults, "defaults", "password", "CANARY")
 	st.Pending = []command.Pending{{Resource: r.ID, Class: r.Class, Provider: r.Provider, Type: r.Type, Attributes: map[string]string{"pin": "CANARY"}}}
