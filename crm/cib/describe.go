@@ -245,7 +245,7 @@ func (f *flattener) sets(prefix string, list []AttributeSet) {
 				f.always(strings.TrimSpace(name+" "+p.Name), "(no value)")
 			default:
 				f.always(strings.TrimSpace(name+" "+p.Name), p.Value)
-				f.out[len(f.out)-1].secret = SecretName(p.Name) && !IsReference(p.Value)
+				f.out[len(f.out)-1].secret = SecretName(p.Name) && !IsReference(p.Value) || Hides(p.Name, p.Value)
 			}
 		}
 	}

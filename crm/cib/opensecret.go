@@ -1,6 +1,9 @@
 package cib
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Hidden stands in place of a secret for who may not see it.
 const Hidden = "******"
@@ -11,18 +14,39 @@ type Private func(agent *Resource, parameter string) bool
 // isOpen reports whether a value could be a secret that stands as it is: it is no reference to one, and not masked.
 func isOpen(value string) bool { return value != "" && value != Hidden && !IsReference(value) }
 
-// Hides reports whether a name says that its value is a secret, and that stands in the open.
-func Hides(name, value string) bool { return isOpen(value) && SecretName(name) }
+// Hides reports whether a value is a secret that stands in the open, as far as it and its name tell. The community of SNMP is one too, but
+// files that have it in the open are not refused, as those are that SecretName knows.
+func Hides(name, value string) bool {
+	return isOpen(value) && (SecretName(name) || name == "community" || HoldsPassword(value))
+}
+
+// HoldsPassword reports whether a text has a password in it: in a URL, or in a list of options such as "user=joe,password=x".
+func HoldsPassword(text string) bool {
+	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\n,;&?\"'", r) }) {
+		if name, value, found := strings.Cut(word, "="); found && isOpen(value) && !strings.HasPrefix(value, "/") && SecretName(strings.TrimLeft(name, "-")) {
+			return true
+		}
+		if _, rest, found := strings.Cut(word, "://"); found {
+			host, _, _ := strings.Cut(rest, "/")
+			if user, _, found := strings.Cut(host, "@"); found && strings.Contains(user, ":") {
+				return true
+			}
+		}
+	}
+	return false
+}
 
 // Hides is the function of that name for a parameter of an agent, which is asked, too.
 func (p Private) Hides(agent *Resource, name, value string) bool {
-	return isOpen(value) && (SecretName(name) || agent.Type != "" && p(agent, name))
+	return Hides(name, value) || isOpen(value) && agent.Type != "" && p(agent, name)
 }
 
 // Setting is a name with its value, somewhere in an object.
 type Setting struct {
 	Owner string // the id of the resource, alert or set, or the name of the node
-	Pair  *NVPair
+	Name  string
+	Value *string
+	Pos   Pos
 	// Parameter says that it is one of an agent. Only there a reference is resolved.
 	Parameter bool
 
@@ -36,8 +60,9 @@ func eachSetting(o *Object, visit func(Setting)) {
 	look := func(s Setting, place string, parameter bool, sets ...AttributeSet) {
 		for i := range sets {
 			for j := range sets[i].Pairs {
-				s.Pair, s.Parameter = &sets[i].Pairs[j], parameter
-				s.part, s.within[0], s.within[1] = place, s.Pair.ID, sets[i].ID
+				p := &sets[i].Pairs[j]
+				s.Name, s.Value, s.Pos, s.Parameter = p.Name, &p.Value, p.Pos, parameter
+				s.part, s.within[0], s.within[1] = place, p.ID, sets[i].ID
 				visit(s)
 			}
 		}
@@ -53,7 +78,9 @@ func eachSetting(o *Object, visit func(Setting)) {
 		look(Setting{Owner: o.ID()}, "", false, o.Node.Attributes...)
 	case o.Alert != nil:
 		both(Setting{Owner: o.ID()}, "", o.Alert.Params, o.Alert.Meta)
-		for _, r := range o.Alert.Recipients {
+		for i := range o.Alert.Recipients {
+			r := &o.Alert.Recipients[i]
+			visit(Setting{Owner: o.ID(), Name: "recipient", Value: &r.Value, part: r.ID})
 			both(Setting{Owner: o.ID()}, r.ID, r.Params, r.Meta)
 		}
 	case o.Resource != nil:
@@ -68,7 +95,7 @@ func eachSetting(o *Object, visit func(Setting)) {
 	}
 }
 
-// Secrets finds the passwords and keys that stand in the open. It is the one rule for sealing, masking and warning: a value is a secret if its name says so,
+// Secrets finds the passwords and keys that stand in the open. It is the one rule for sealing, masking and warning: a value is a secret if it or its name says so,
 // wherever it stands, or if any agent that gets it as a parameter says so. An agent gets those of its primitive, template, group, clone and bundle, and what
 // these name by id-ref.
 type Secrets struct {
@@ -105,11 +132,11 @@ func (s *Secrets) New(o, was *Object) (list []Setting) {
 		owner, part, name, value string
 		parameter                bool
 	}
-	key := func(x Setting) place { return place{x.Owner, x.part, x.Pair.Name, x.Pair.Value, x.Parameter} }
+	key := func(x Setting) place { return place{x.Owner, x.part, x.Name, *x.Value, x.Parameter} }
 	old := map[place]bool{}
 	eachSetting(was, func(x Setting) { old[key(x)] = true })
 	eachSetting(o, func(x Setting) {
-		if isOpen(x.Pair.Value) && !old[key(x)] && (SecretName(x.Pair.Name) || x.Parameter && s.marked(x)) {
+		if isOpen(*x.Value) && !old[key(x)] && (Hides(x.Name, *x.Value) || x.Parameter && s.marked(x)) {
 			list = append(list, x)
 		}
 	})
@@ -123,12 +150,12 @@ func (s *Secrets) marked(x Setting) bool {
 	if s.templates == nil {
 		s.index()
 	}
-	if s.markedWithin(x.of, x.Pair.Name) {
+	if s.markedWithin(x.of, x.Name) {
 		return true
 	}
 	for _, id := range x.within {
 		for _, b := range s.borrowers[id] {
-			if b.name != "" && (SecretName(b.name) || s.markedWithin(b.resource, b.name)) || b.name == "" && s.markedWithin(b.resource, x.Pair.Name) {
+			if b.name != "" && (SecretName(b.name) || s.markedWithin(b.resource, b.name)) || b.name == "" && s.markedWithin(b.resource, x.Name) {
 				return true
 			}
 		}
@@ -177,22 +204,22 @@ func (s *Secrets) index() {
 // Hide puts Hidden in place of the open secrets of an object.
 func (s *Secrets) Hide(o *Object) {
 	for _, x := range s.In(o) {
-		x.Pair.Value = Hidden
+		*x.Value = Hidden
 	}
 }
 
 // Unhide puts the values of stored back into o where Hidden stands for them. It reports whether o has something else in place of a secret.
 func (s *Secrets) Unhide(o, stored *Object) (other bool) {
-	key := func(x Setting) [5]string { return [5]string{x.Owner, x.part, x.within[0], x.within[1], x.Pair.Name} }
+	key := func(x Setting) [5]string { return [5]string{x.Owner, x.part, x.within[0], x.within[1], x.Name} }
 	values, secret := map[[5]string]string{}, map[[5]string]bool{}
-	eachSetting(stored, func(x Setting) { values[key(x)] = x.Pair.Value })
+	eachSetting(stored, func(x Setting) { values[key(x)] = *x.Value })
 	for _, x := range s.In(stored) {
 		secret[key(x)] = true
 	}
 	eachSetting(o, func(x Setting) {
 		// Also what is no secret now: its agent may not have answered when it was shown.
-		if value, ok := values[key(x)]; ok && x.Pair.Value == Hidden {
-			x.Pair.Value = value
+		if value, ok := values[key(x)]; ok && *x.Value == Hidden {
+			*x.Value = value
 		} else if secret[key(x)] {
 			other = true
 		}
@@ -218,7 +245,7 @@ func WithoutSecrets(doc *Document, private Private) *Document {
 	}
 	out := doc.Clone()
 	for _, x := range OpenSecrets(&out.Config, private) {
-		x.Pair.Value = Hidden
+		*x.Value = Hidden
 	}
 	return out
 }

@@ -35,3 +35,17 @@ func TestSecrets_Unhide(t *testing.T) {
 		}
 	}
 }
+
+func TestHoldsPassword(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]bool{"username=u,password=x": true, "https://u:x@host/": true, "--api-token=x -v": true, "host=a password=x": true,
+		"credentials=/etc/cifs,rw": false, "https://u@host:80/a:b@c": false, "password_file=x": false, "rw,noatime": false} {
+		if got := HoldsPassword(text); got != want {
+			t.Errorf("HoldsPassword(%q) = %v, want %v", text, got, want)
+		}
+	}
+	doc := &Document{Config: Configuration{Alerts: []Alert{{ID: "a", Recipients: []AlertRecipient{{Value: "https://u:x@host/"}}}}}}
+	if got := WithoutSecrets(doc, nil).Config.Alerts[0].Recipients[0].Value; got != Hidden {
+		t.Errorf("the recipient is shown as %q", got)
+	}
+}

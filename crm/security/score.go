@@ -69,7 +69,7 @@ func Score(f *Facts) []Finding {
 
 func plainSecrets(f *Facts) (wrong []string) {
 	for _, x := range cib.OpenSecrets(&f.State.Document.Config, verify.Marked(f.Metadata)) {
-		text := fmt.Sprintf("%s of %s stands in the configuration as it is", x.Pair.Name, x.Owner)
+		text := fmt.Sprintf("%s of %s stands in the configuration as it is", x.Name, x.Owner)
 		if !x.Parameter {
 			text += ", and is no parameter: it cannot be sealed, so remove it"
 		}

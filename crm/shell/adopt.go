@@ -34,7 +34,7 @@ func (s *Shell) cmdSecretAdopt(c *call) error {
 	}
 	left := cib.OpenSecrets(&doc.Config, private)
 	for _, x := range left {
-		s.warn("%s of %s is no parameter, so it cannot be sealed: remove it", x.Pair.Name, x.Owner)
+		s.warn("%s of %s is no parameter, so it cannot be sealed: remove it", x.Name, x.Owner)
 	}
 	if len(found) == 0 {
 		if len(left) == 0 {

@@ -131,7 +131,9 @@ func (s *Shell) saveHistory() {
 		return
 	}
 	if f, err := os.OpenFile(s.editor.history, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600); err == nil {
-		s.editor.state.WriteHistory(f)
+		var lines strings.Builder
+		s.editor.state.WriteHistory(&lines)
+		f.WriteString(s.withoutPasswords(lines.String()))
 		f.Close()
 	}
 }

@@ -48,9 +48,9 @@ const StandsOpen = "is a password or key and stands in the open"
 // private names the passwords and keys that stand in the open in a resource itself. It warns only: configurations of old are full of them.
 func (k *agentChecker) private(r *cib.Resource) {
 	for _, x := range k.secrets.In(&cib.Object{Resource: r}) {
-		if p := x.Pair; x.Owner == r.ID && x.Parameter {
-			k.add(cib.Warning, p.Pos, r, fmt.Sprintf("\"crm secret adopt\" seals it; or put it into a file that only root may read, and write %s=ref:file:/etc/quorate/secrets/NAME", p.Name),
-				"the value of %s "+StandsOpen, p.Name)
+		if x.Owner == r.ID && x.Parameter {
+			k.add(cib.Warning, x.Pos, r, fmt.Sprintf("\"crm secret adopt\" seals it; or put it into a file that only root may read, and write %s=ref:file:/etc/quorate/secrets/NAME", x.Name),
+				"the value of %s "+StandsOpen, x.Name)
 		}
 	}
 }

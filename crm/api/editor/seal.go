@@ -18,7 +18,7 @@ type Typed struct{ Resource, Parameter, Secret string }
 // openValue is a parameter with a password or key that was typed as it is.
 type openValue struct {
 	Typed
-	pair *cib.NVPair
+	value *string
 }
 
 // typed finds the passwords and keys that changes bring, in copies of the changed objects. What stood in the open before stays: it is
@@ -44,7 +44,7 @@ func (b *Live) typed(ctx context.Context, base *cib.Document, changes []cib.Chan
 func parameters(list []cib.Setting) (found []openValue) {
 	for _, x := range list {
 		if x.Parameter {
-			found = append(found, openValue{Typed{Resource: x.Owner, Parameter: x.Pair.Name}, x.Pair})
+			found = append(found, openValue{Typed{Resource: x.Owner, Parameter: x.Name}, x.Value})
 		}
 	}
 	return found
@@ -78,11 +78,11 @@ func named(found []openValue, after *cib.Document) {
 			if x.Secret = wanted; n > 1 {
 				x.Secret = fmt.Sprintf("%s-%d", wanted, n)
 			}
-			if other, used := taken[x.Secret]; (!used || other == x.pair.Value) && !slices.Contains(referred, cib.ReferencePrefix+"store:"+x.Secret) {
+			if other, used := taken[x.Secret]; (!used || other == *x.value) && !slices.Contains(referred, cib.ReferencePrefix+"store:"+x.Secret) {
 				break
 			}
 		}
-		taken[x.Secret] = x.pair.Value
+		taken[x.Secret] = *x.value
 	}
 }
 
@@ -105,8 +105,8 @@ func (b *Live) Stored(ctx context.Context, base *Snapshot, changes []cib.Change)
 	for i := range found {
 		x := &found[i]
 		at := slices.IndexFunc(stored, func(s command.Secret) bool { return s.Name == x.Secret })
-		if at >= 0 && len(stored[at].Check) > 0 && bytes.Equal(stored[at].Check, secretCheck(base.State.ClusterID, x.Secret, []byte(x.pair.Value))) {
-			x.pair.Value = cib.ReferencePrefix + "store:" + x.Secret
+		if at >= 0 && len(stored[at].Check) > 0 && bytes.Equal(stored[at].Check, secretCheck(base.State.ClusterID, x.Secret, []byte(*x.value))) {
+			*x.value = cib.ReferencePrefix + "store:" + x.Secret
 		}
 	}
 	return slices.DeleteFunc(out, func(c cib.Change) bool {
@@ -159,13 +159,13 @@ func sealFound(st *command.State, out []cib.Change, found []openValue) (list []c
 	for i := range found {
 		x := &found[i]
 		if !slices.ContainsFunc(list, func(s command.Secret) bool { return s.Name == x.Secret }) {
-			set, err := SealSecret(st, x.Secret, nil, []byte(x.pair.Value))
+			set, err := SealSecret(st, x.Secret, nil, []byte(*x.value))
 			if err != nil {
 				return nil, nil, fmt.Errorf("%s of %s is a password or key, which is stored sealed: %w", x.Parameter, x.Resource, err)
 			}
 			list, told = append(list, *set), append(told, x.Typed)
 		}
-		x.pair.Value = cib.ReferencePrefix + "store:" + x.Secret
+		*x.value = cib.ReferencePrefix + "store:" + x.Secret
 	}
 	return list, told, nil
 }
