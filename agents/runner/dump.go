@@ -14,6 +14,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/agents/sealed"
 	"github.com/quorate/quorate/agents/subprocess"
 )
 
@@ -108,12 +109,11 @@ func (r *Runner) dropDump(id string) {
 
 // readers reads who can read backups.
 func (c *DumpsConfig) readers() ([]age.Recipient, error) {
-	f, err := os.Open(c.Recipients)
+	text, err := os.ReadFile(c.Recipients)
 	if err != nil {
 		return nil, fmt.Errorf("%s is missing: the data are encrypted for those that it names", c.Recipients)
 	}
-	defer f.Close()
-	list, err := age.ParseRecipients(f)
+	list, err := age.ParseRecipients(sealed.KeyLines(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.Recipients, err)
 	}

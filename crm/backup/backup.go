@@ -58,6 +58,10 @@ type Manifest struct {
 	Audit map[string]Head `json:"audit,omitempty"`
 	// Missing names stored secrets that the node could not read, as they are for others.
 	Missing []string `json:"missing,omitempty"`
+	// MissingFor has the nodes that each of these is for.
+	MissingFor map[string][]string `json:"missing_for,omitempty"`
+	// Lacks names resources whose data should be beside it, and could not be had.
+	Lacks []string `json:"lacks,omitempty"`
 	// Tested are the results of "crm ra test" on the node.
 	Tested []contract.Report `json:"tested,omitempty"`
 	// Data names the data of resources, which are in files of their own.

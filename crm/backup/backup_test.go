@@ -89,3 +89,21 @@ func hexKey(key ed25519.PrivateKey) string {
 	public, _ := key.Public().(ed25519.PublicKey)
 	return hex.EncodeToString(public)
 }
+
+// A service whose secret is for one node does not come back when that is lost, whether the backup has the secret or not.
+func TestTry_SecretOfOneNode(t *testing.T) {
+	t.Parallel()
+	config := []byte(`<cib validate-with="pacemaker-3.9"><configuration><crm_config><cluster_property_set id="o"><nvpair id="f" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>
+<nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes><resources><primitive id="db" class="ocf" provider="x" type="y"><instance_attributes id="p">
+<nvpair id="p1" name="password" value="ref:store:pw"/><nvpair id="p2" name="ip" value="ref:dns:db"/></instance_attributes></primitive></resources><constraints/></configuration></cib>`)
+	for _, c := range []*Content{{Secrets: []Secret{{Name: "pw", Nodes: []string{"b"}}}}, {Manifest: Manifest{MissingFor: map[string][]string{"pw": {"b"}}}}} {
+		c.ID, c.Cluster, c.Configuration = "x", "web", config
+		got, err := Try(c, time.Unix(1e9, 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(got.Losses[0].Gone) != 0 || len(got.Losses[1].Gone) != 1 || strings.Contains(strings.Join(got.Warnings, " "), "ref:dns") {
+			t.Errorf("gone are %v and %v, want db with b alone; warnings: %q", got.Losses[0].Gone, got.Losses[1].Gone, got.Warnings)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package backup
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -68,7 +69,9 @@ func Try(c *Content, now time.Time) (*Trial, error) {
 		t.Warnings = append(t.Warnings, p.String())
 	}
 	t.Warnings = append(t.Warnings, c.lacks(t.Document)...)
-	in, err := drill.Online(policy.Input{Document: command.PolicyDocument(state, t.Nodes[0]), Now: now, Quorate: true}, t.Nodes)
+	limited := command.PolicyDocument(state, t.Nodes[0]).Clone()
+	limited.Config.Constraints = append(limited.Config.Constraints, c.bans(&limited.Config, t.Nodes)...)
+	in, err := drill.Online(policy.Input{Document: limited, Now: now, Quorate: true}, t.Nodes)
 	if err == nil {
 		in, err = drill.Settle(in)
 	}
@@ -85,6 +88,28 @@ func Try(c *Content, now time.Time) (*Trial, error) {
 	return t, nil
 }
 
+// bans keep resources from the nodes that cannot read their stored secrets, as those nodes do by themselves in a real cluster.
+func (c *Content) bans(config *cib.Configuration, nodes []string) (list []cib.Constraint) {
+	readers := map[string][]string{}
+	maps.Copy(readers, c.MissingFor)
+	for _, s := range c.Secrets {
+		readers[s.Name] = s.Nodes
+	}
+	cib.EachResource(config, func(r, _ *cib.Resource) {
+		own := *r
+		own.Members = nil
+		for _, ref := range cib.SecretReferences(&cib.Configuration{Resources: []*cib.Resource{&own}}) {
+			kind, name, _ := cib.ParseReference(ref)
+			for _, node := range nodes {
+				if kind == "store" && len(readers[name]) > 0 && !slices.Contains(readers[name], node) {
+					list = append(list, cib.Constraint{Kind: cib.Location, ID: fmt.Sprintf("without-secret-%d", len(list)), Resource: r.ID, Node: node, Score: "-INFINITY"})
+				}
+			}
+		}
+	})
+	return list
+}
+
 // SecretFile is the name below the folder of settings of the file that a reference means; "" = it means another thing. That
 // folder is /etc/quorate, or etc below the root of a node.
 func SecretFile(ref string) string {
@@ -99,12 +124,12 @@ func SecretFile(ref string) string {
 	return "secrets/" + name
 }
 
-// lacks names references whose secret is not in the backup.
+// lacks names references whose secret is not in the backup. Addresses are none.
 func (c *Content) lacks(doc *cib.Document) (list []string) {
 	for _, ref := range cib.SecretReferences(&doc.Config) {
 		kind, name, _ := cib.ParseReference(ref)
 		_, file := c.Etc[SecretFile(ref)]
-		if kind == "store" && slices.ContainsFunc(c.Secrets, func(s Secret) bool { return s.Name == name }) || kind == "file" && file {
+		if kind == "dns" || kind == "store" && slices.ContainsFunc(c.Secrets, func(s Secret) bool { return s.Name == name }) || kind == "file" && file {
 			continue
 		}
 		list = append(list, fmt.Sprintf("the secret of %s is not in the backup: its source must be there when the cluster is restored", ref))

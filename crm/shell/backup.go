@@ -98,7 +98,7 @@ func (s *Shell) backupOptions(c *call, known ...string) (*backupOptions, error) 
 					return nil, err
 				}
 			}
-			list, err := age.ParseRecipients(bytes.NewReader(text))
+			list, err := age.ParseRecipients(sealed.KeyLines(text))
 			if err != nil {
 				return nil, c.usage("%s %s: %v; \"crm backup key FILE\" makes a key and prints its recipient", name, value, err)
 			}
@@ -108,7 +108,7 @@ func (s *Shell) backupOptions(c *call, known ...string) (*backupOptions, error) 
 			if err != nil {
 				return nil, err
 			}
-			list, err := age.ParseIdentities(bytes.NewReader(text))
+			list, err := age.ParseIdentities(sealed.KeyLines(text))
 			if err != nil {
 				return nil, failf("bad-backup", "%s is no file with a key that opens backups: %w", value, err)
 			}
@@ -190,6 +190,7 @@ type backupFile struct {
 	Cluster string    `json:"cluster"`
 	Time    time.Time `json:"time"`
 	Bytes   int64     `json:"bytes"`
+	Data    []string  `json:"data,omitempty"` // resources whose data stand beside it
 }
 
 // backupsIn lists the backups of a folder, oldest first.
@@ -198,15 +199,16 @@ func backupsIn(dir string) ([]backupFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := []backupFile{}
+	list, names := []backupFile{}, []string{}
 	for _, e := range entries {
+		names = append(names, e.Name())
 		b, ok := namedBackup(filepath.Join(dir, e.Name()))
 		if info, err := e.Info(); ok && err == nil && e.Type().IsRegular() {
 			b.Bytes = info.Size()
 			list = append(list, b)
 		}
 	}
-	return oldestFirst(list), nil
+	return oldestFirst(withData(list, names)), nil
 }
 
 // namedBackup reads what the name of a file says, if it is that of a backup.
@@ -256,13 +258,13 @@ func (s *Shell) cmdBackupList(c *call) error {
 	if c.json {
 		return s.printJSON(list)
 	}
-	rows := [][]string{{"CLUSTER", "TIME", "KIB", "FILE"}}
+	rows := [][]string{{"CLUSTER", "TIME", "KIB", "DATA", "FILE"}}
 	for _, b := range list {
 		size := "-" // a program need not tell it
 		if b.Bytes > 0 {
 			size = strconv.FormatInt((b.Bytes+1023)/1024, 10)
 		}
-		rows = append(rows, []string{b.Cluster, b.Time.Local().Format(time.DateTime), size, b.File})
+		rows = append(rows, []string{b.Cluster, b.Time.Local().Format(time.DateTime), size, cmp.Or(strings.Join(b.Data, ","), "-"), b.File})
 	}
 	s.table(rows)
 	return nil
@@ -290,26 +292,22 @@ func (s *Shell) nodeKeys() (sign ed25519.PrivateKey, open *sealed.Key, err error
 	return ed25519.NewKeyFromSeed(seed), open, err
 }
 
-// backupContent collects what a backup has.
-func (s *Shell) backupContent(ctx context.Context, open *sealed.Key) (*backup.Content, error) {
-	cl, err := s.live()
-	if err != nil {
-		return nil, err
-	}
+// backupContent collects what a backup has, and where its data come from.
+func (s *Shell) backupContent(ctx context.Context, cl *client.Client, open *sealed.Key) (*backup.Content, []dataSource, error) {
 	l, err := cl.Local(ctx)
 	if err != nil {
-		return nil, explain(err)
+		return nil, nil, explain(err)
 	}
 	st, err := s.liveState(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	secrets, err := cl.Secrets(ctx)
 	if err != nil {
-		return nil, explain(err)
+		return nil, nil, explain(err)
 	}
 	c := &backup.Content{Manifest: backup.Manifest{Time: time.Now().UTC().Truncate(time.Second), Cluster: st.ClusterName(), ID: st.ClusterID, Node: l.Node, Version: version.Version,
-		Revision: st.Revision, Audit: map[string]backup.Head{}}, Etc: map[string][]byte{}}
+		Revision: st.Revision, Audit: map[string]backup.Head{}, MissingFor: map[string][]string{}}, Etc: map[string][]byte{}}
 	for node, head := range st.AuditHeads {
 		c.Audit[node] = backup.Head{Seq: head.Seq, Hash: head.Hash}
 	}
@@ -318,27 +316,26 @@ func (s *Shell) backupContent(ctx context.Context, open *sealed.Key) (*backup.Co
 	c.Configuration = cibxml.Write(&doc, cibxml.Options{NoStatus: true})
 	for i := range secrets {
 		sec := &secrets[i]
-		value, err := open.Open(sec.Name, sec.For(l.Node))
-		if err != nil {
-			c.Missing = append(c.Missing, sec.Name)
-			s.warn("the secret %s is not in the backup: this node cannot open it; make a backup on one of its nodes, too", sec.Name)
-			continue
-		}
-		one := backup.Secret{Name: sec.Name, Value: value}
+		one := backup.Secret{Name: sec.Name}
 		for j := range sec.Sealed {
 			if !sec.All {
 				one.Nodes = append(one.Nodes, sec.Sealed[j].Node)
 			}
 		}
+		if one.Value, err = open.Open(sec.Name, sec.For(l.Node)); err != nil {
+			c.Missing, c.MissingFor[sec.Name] = append(c.Missing, sec.Name), one.Nodes
+			s.warn("the secret %s is not in the backup: this node cannot open it; make a backup on one of its nodes, too", sec.Name)
+			continue
+		}
 		c.Secrets = append(c.Secrets, one)
 	}
 	if c.Tested, err = s.storedReports(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	files := []string{"quorated.toml", "backup-recipients"}
 	sources, err := dataSources(st)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, from := range sources {
 		if name := dataPrograms + from.program; agents.ValidateName("backup program", from.program) == nil && !slices.Contains(files, name) {
@@ -356,12 +353,12 @@ func (s *Shell) backupContent(ctx context.Context, open *sealed.Key) (*backup.Co
 		case err == nil:
 			c.Etc[name] = data
 		case !errors.Is(err, fs.ErrNotExist):
-			return nil, err
+			return nil, nil, err
 		case strings.HasPrefix(name, "secrets/"):
 			s.warn("the secret file %s is not on this node, and so not in the backup", name)
 		}
 	}
-	return c, nil
+	return c, sources, nil
 }
 
 // backupView is what is said of a backup that was tried.
@@ -398,7 +395,7 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 		if err != nil {
 			return hint(errors.New("nobody is named who can read the backup"), "crm backup key FILE, on a machine outside the cluster, makes a key; write the recipient that it prints into %s, or give --recipient", s.recipientsFile())
 		}
-		if o.recipients, err = age.ParseRecipients(bytes.NewReader(text)); err != nil {
+		if o.recipients, err = age.ParseRecipients(sealed.KeyLines(text)); err != nil {
 			return failf("no-recipient", "%s: %w", s.recipientsFile(), err)
 		}
 	}
@@ -406,7 +403,11 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 	if err != nil {
 		return err
 	}
-	content, err := s.backupContent(c.ctx, open)
+	cl, err := s.live()
+	if err != nil {
+		return err
+	}
+	content, sources, err := s.backupContent(c.ctx, cl, open)
 	if err != nil {
 		return err
 	}
@@ -423,7 +424,7 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 		// Names count seconds, and a program may write over what it has: the next backup must get another one.
 		defer func() { time.Sleep(min(time.Until(content.Time.Truncate(time.Second).Add(time.Second)), time.Second)) }()
 	}
-	missing := s.takeData(c.ctx, o, content, name)
+	missing := s.takeData(c.ctx, cl, o, sources, content, name)
 	var buf bytes.Buffer
 	if err := backup.Write(&buf, content, sign, append(o.recipients, reader)...); err != nil {
 		return err
@@ -455,8 +456,15 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 			return errors.Join(err, missing)
 		}
 	}
+	if missing == nil {
+		s.passed(back)
+	}
 	if o.keep > 0 && o.program == "" {
-		if err := s.dropOld(filepath.Dir(name), filepath.Base(name), o.keep); err != nil {
+		var resources []string
+		for _, from := range sources {
+			resources = append(resources, from.resource)
+		}
+		if err := dropOld(filepath.Dir(name), filepath.Base(name), o.keep, resources); err != nil {
 			return errors.Join(err, missing)
 		}
 	}
@@ -517,29 +525,16 @@ func putFile(name string, data io.Reader) error {
 	return nil
 }
 
-func (s *Shell) dropOld(dir, newest string, keep int) error {
-	list, err := backupsIn(dir)
-	if err != nil {
-		return err
-	}
-	cluster := newest[:strings.LastIndexByte(newest, '-')]
-	list = slices.DeleteFunc(list, func(b backupFile) bool { return b.Cluster != cluster })
-	for _, b := range list[:max(0, len(list)-keep)] {
-		data, err := filepath.Glob(strings.TrimSuffix(b.File, ".age") + ".*" + dataSuffix)
-		if err != nil {
-			return err
-		}
-		for _, name := range append(data, b.File) {
-			if err := os.Remove(name); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // verifiedFile has the time of the last backup that was tried, in seconds since 1970: crm metrics shows it.
 const verifiedFile = "backup-verified"
+
+// passed notes that a backup was tried, and has all its data.
+func (s *Shell) passed(b *backup.Content) {
+	stamp := filepath.Join(s.folder("var"), verifiedFile)
+	if err := os.WriteFile(stamp, fmt.Appendf(nil, "%d\n", b.Time.Unix()), 0o644); err != nil && !errors.Is(err, fs.ErrNotExist) { // not a node: nobody looks for it
+		s.warn("the time of the backup is not in the metrics: %v", err)
+	}
+}
 
 // tryBackup restores a backup in memory and says what came of it.
 func (s *Shell) tryBackup(c *call, b *backup.Content, name string) error {
@@ -554,10 +549,6 @@ func (s *Shell) tryBackup(c *call, b *backup.Content, name string) error {
 		if len(loss.Gone) > 0 {
 			v.Gone[loss.Lost[0]] = loss.Gone
 		}
-	}
-	stamp := filepath.Join(s.folder("var"), verifiedFile)
-	if err := os.WriteFile(stamp, fmt.Appendf(nil, "%d\n", b.Time.Unix()), 0o644); err != nil && !errors.Is(err, fs.ErrNotExist) { // not a node: nobody looks for it
-		s.warn("the time of the backup is not in the metrics: %v", err)
 	}
 	if c.json {
 		return s.printJSON(v)
@@ -620,7 +611,14 @@ func (s *Shell) cmdBackupVerify(c *call) error {
 	if err := s.tryBackup(c, b, name); err != nil {
 		return err
 	}
-	return checkData(o.source(c.ctx), b, name, o.identities)
+	if err := checkData(o.source(c.ctx), b, name, o.identities); err != nil {
+		return err
+	}
+	if len(b.Lacks) > 0 {
+		return failf("no-data", "%s was made without the data of %s; \"crm backup list\" shows which backups have them", name, strings.Join(b.Lacks, ", "))
+	}
+	s.passed(b)
+	return nil
 }
 
 func (s *Shell) cmdBackupRestore(c *call) error {
@@ -681,6 +679,9 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 	return s.putSecrets(c, cl, b)
 }
 
+// fromBackup ends the name of a file of a backup where the machine has another one already.
+const fromBackup = ".from-backup"
+
 // refound makes the cluster of a backup on this machine.
 func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.Content, t *backup.Trial) error {
 	j := &o.joining
@@ -730,7 +731,10 @@ func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.
 		f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 		if errors.Is(err, fs.ErrExist) {
 			if now, err := os.ReadFile(path); err == nil && !bytes.Equal(now, data) {
-				s.warn("%s stays as it is: the backup has another one", path)
+				if err := os.WriteFile(path+fromBackup, data, 0o600); err != nil {
+					return err
+				}
+				s.warn("%s stays as it is, and services start with it: that of the backup is now in %s", path, path+fromBackup)
 			}
 			continue
 		}
@@ -756,6 +760,9 @@ func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.
 		}
 	}
 	if err := cl.Init(c.ctx, first); err != nil {
+		if len(b.Etc) > 0 {
+			s.warn("the files of the backup stay in %s, secrets included; the same command can be given again", s.folder("etc"))
+		}
 		return explain(err)
 	}
 	for _, sec := range first.Secrets {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -68,6 +69,12 @@ func TestBackup_Data(t *testing.T) {
 	crm(0, "configure", "primitive", "db", "ocf:test:Dummy", "meta", "backup=dump")
 	if out := crm(1, "backup", "create", "--recipient", text, filepath.Join(root, "b")); !strings.Contains(out, "Restored in memory") || !strings.Contains(out, "the data of db are not in the backup: it is not active") {
 		t.Errorf("not active:\n%s", out)
+	}
+	if without, err := backupsIn(filepath.Join(root, "b")); err != nil || !strings.Contains(crm(1, "backup", "verify", "--identity", identity, without[0].File), "without the data of db") {
+		t.Errorf("a backup without its data passes (%v)", err)
+	}
+	if _, err := os.Stat(filepath.Join(root, "var", verifiedFile)); err == nil {
+		t.Error("a backup without its data counts as tried")
 	}
 	c.mu.Lock()
 	st, ed := *c.state, cib.NewEditor(c.state.Document)
@@ -158,7 +165,10 @@ func TestBackup(t *testing.T) {
 	}
 	identity := filepath.Join(root, "backup.key")
 	recipient := strings.TrimSpace(crm(0, "backup", "key", identity))
-	out := crm(0, "backup", "create", "--recipient", recipient)
+	if err := os.WriteFile(filepath.Join(root, "etc", "backup-recipients"), []byte("\ufeff# as editors write it\r\n "+recipient+" \r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out := crm(0, "backup", "create")
 	for _, want := range []string{"Restored in memory: 1 node, 1 service, 1 secret", "without n1 these do not run: web"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing in:\n%s", want, out)
@@ -245,5 +255,30 @@ func throughPrograms(t *testing.T, crm func(int, ...string) string, identity, re
 	}
 	if out := crm(1, "backup", "create", "--recipient", recipient, "--program", program("cut", `head -c -1 >"$1"`), "--fetch", get); !strings.Contains(out, "cannot be read back") {
 		t.Errorf("a store that loses a byte:\n%s", out)
+	}
+}
+
+// Backups without the data of a service do not push out those that have them; those of a service that is gone do not stay.
+func TestDropOld(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	name := func(day int) string { return backupName("web", time.Date(2026, 3, day, 0, 0, 0, 0, time.UTC)) }
+	for day, resource := range []string{"gone", "db", "db", "db", "", "", ""} {
+		for _, file := range []string{name(day + 1), dataFile(name(day+1), resource)} {
+			if err := os.WriteFile(filepath.Join(dir, strings.Replace(file, "..data", "", 1)), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if err := dropOld(dir, name(7), 2, []string{"db"}); err != nil {
+		t.Fatal(err)
+	}
+	var days []int
+	list, err := backupsIn(dir)
+	for _, b := range list {
+		days = append(days, b.Time.Day())
+	}
+	if data, _ := filepath.Glob(filepath.Join(dir, "*"+dataSuffix)); err != nil || !slices.Equal(days, []int{3, 4, 6, 7}) || len(data) != 2 {
+		t.Errorf("left are the days %v with %v, %v", days, data, err)
 	}
 }

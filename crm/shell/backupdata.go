@@ -40,6 +40,25 @@ const (
 	dataSuffix = ".data.age"
 )
 
+// dataFile is the name of the file with the data of a resource that belongs to a backup.
+func dataFile(backup, resource string) string {
+	return strings.TrimSuffix(backup, ".age") + "." + resource + dataSuffix
+}
+
+// withData notes for each backup whose data are among the files.
+func withData(list []backupFile, files []string) []backupFile {
+	for i := range list {
+		prefix := strings.TrimSuffix(filepath.Base(list[i].File), "age")
+		for _, file := range files {
+			rest, own := strings.CutPrefix(filepath.Base(file), prefix)
+			if resource, data := strings.CutSuffix(rest, dataSuffix); own && data {
+				list[i].Data = append(list[i].Data, resource)
+			}
+		}
+	}
+	return list
+}
+
 // dataSource is a resource whose data a program writes.
 type dataSource struct{ resource, program, node string }
 
@@ -95,22 +114,11 @@ func (r *dataReader) Read(p []byte) (int, error) {
 
 // takeData has the data of all resources that have a program for it written beside the backup, and enters them into its manifest. What cannot be had is an
 // error that does not keep the backup from being made.
-func (s *Shell) takeData(ctx context.Context, o *backupOptions, b *backup.Content, name string) error {
-	st, err := s.liveState(ctx)
-	if err != nil {
-		return err
-	}
-	list, err := dataSources(st)
-	if err != nil {
-		return err
-	}
-	cl, err := s.live()
-	if err != nil {
-		return err
-	}
+func (s *Shell) takeData(ctx context.Context, cl *client.Client, o *backupOptions, list []dataSource, b *backup.Content, name string) error {
 	var failed errorList
 	for _, from := range list {
 		fail := func(err error) {
+			b.Lacks = append(b.Lacks, from.resource)
 			failed.errs = append(failed.errs, hint(fmt.Errorf("the data of %s are not in the backup: %s", from.resource, err.Error()),
 				"%s on %s writes them, while %s is active there, for those whom backup-recipients names there", filepath.Join(s.folder("etc"), dataPrograms, from.program), cmp.Or(from.node, "a node"), from.resource))
 		}
@@ -120,8 +128,9 @@ func (s *Shell) takeData(ctx context.Context, o *backupOptions, b *backup.Conten
 		}
 		r := &dataReader{ctx: ctx, cl: cl, ask: api.DumpRequest{Node: from.node, Resource: from.resource, Program: from.program, Most: o.dataSize, Time: o.dataTime}}
 		sum := sha256.New()
-		d := backup.Data{Resource: from.resource, Node: from.node, Program: from.program, File: strings.TrimSuffix(filepath.Base(name), ".age") + "." + from.resource + dataSuffix}
+		d := backup.Data{Resource: from.resource, Node: from.node, Program: from.program, File: dataFile(filepath.Base(name), from.resource)}
 		in := io.TeeReader(r, sum)
+		var err error
 		if o.program != "" {
 			err = pipeBackup(ctx, o.program, d.File, in)
 		} else {
@@ -228,6 +237,9 @@ func (s *Shell) cmdBackupData(c *call) error {
 
 // sayData says how the data of services come back.
 func (s *Shell) sayData(o *backupOptions, b *backup.Content, name string) {
+	for _, resource := range b.Lacks {
+		s.warn("the backup was made without the data of %s; \"crm backup list\" shows which backups have them", resource)
+	}
 	if o.fetch != "" {
 		name = "--fetch " + o.fetch + " " + name
 	}

@@ -82,13 +82,14 @@ func (from fetchFunc) all(name string) (data []byte, err error) {
 // backupsBehind lists the backups that a program can fetch: without an argument it prints a name a line, and perhaps the bytes behind it.
 func backupsBehind(ctx context.Context, program string) ([]backupFile, error) {
 	text, err := fetchFunc(func(_ string, read func(io.Reader) error) error { return readProgram(ctx, read, program) }).all("")
-	list := []backupFile{}
+	list, names := []backupFile{}, []string{}
 	for line := range strings.Lines(string(text)) {
 		words := append(strings.Fields(line), "", "")
+		names = append(names, words[0])
 		if b, ok := namedBackup(filepath.Clean(words[0])); ok {
 			b.Bytes, _ = strconv.ParseInt(words[1], 10, 64)
 			list = append(list, b)
 		}
 	}
-	return oldestFirst(list), err
+	return oldestFirst(withData(list, names)), err
 }
