@@ -15,7 +15,8 @@ const maxAnswer = 8 << 20
 type Query struct {
 	Node     string    `json:"node,omitempty"`     // whose log it is, for the answer
 	Event    string    `json:"event,omitempty"`    // "" = all
-	Resource string    `json:"resource,omitempty"` // records about it, and changes of it or of what is on it
+	Resource string    `json:"resource,omitempty"` // records about it, and of what may have stopped or moved it
+	Kin      []string  `json:"kin,omitempty"`      // what is in Resource, and what that is in: these count as it does
 	Since    time.Time `json:"since,omitzero"`
 	Until    time.Time `json:"until,omitzero"`
 	Last     int       `json:"last,omitempty"` // at most so many, the newest; 0 = as many as fit
@@ -65,18 +66,28 @@ func (a *Answer) Halve() {
 // Matches reports whether a record is asked for.
 func (q *Query) Matches(r *Record) bool {
 	return (q.Event == "" || r.Event == q.Event) && !r.Time.Before(q.Since) && (q.Until.IsZero() || !r.Time.After(q.Until)) &&
-		(q.Resource == "" || r.Text("resource") == q.Resource || r.Text("object") == q.Resource || changes(r, q.Resource))
+		(q.Resource == "" || q.concerns(r))
 }
 
-// changes reports whether a record tells of a change of the resource or of a constraint on it: what stopped a service is often its
-// configuration. Objects stand in a record as "kind id".
-func changes(r *Record, resource string) bool {
-	objects, _ := r.Data["objects"].([]any)
-	return slices.ContainsFunc(objects, func(o any) bool {
-		text, _ := o.(string)
-		_, id, _ := strings.Cut(text, " ")
-		return id == resource
-	})
+// AllResources stands among those that a change affects if it may be any.
+const AllResources = "*"
+
+// concerns reports whether a record is about the resource, or tells of something that bears on it.
+func (q *Query) concerns(r *Record) bool {
+	switch r.Event {
+	case "stop", "recover", "drill", "fence-start": // they take services from a node
+		return true
+	}
+	is := func(id string) bool {
+		base, _, _ := strings.Cut(id, ":") // an instance counts as its primitive
+		return id == q.Resource || base == q.Resource || slices.Contains(q.Kin, base)
+	}
+	among := func(field string, f func(string) bool) bool {
+		list, _ := r.Data[field].([]any)
+		return slices.ContainsFunc(list, func(x any) bool { text, _ := x.(string); return f(text) })
+	}
+	return is(r.Text("resource")) || is(r.Text("object")) || among("affects", func(id string) bool { return id == AllResources || is(id) }) ||
+		among("objects", func(text string) bool { _, id, _ := strings.Cut(text, " "); return is(id) })
 }
 
 // Ask answers a query from the log in a folder.

@@ -111,3 +111,23 @@ func TestAsk_ListOfDamagedLog(t *testing.T) {
 		}
 	}
 }
+
+func TestQuery_Resource(t *testing.T) {
+	t.Parallel()
+	q := Query{Resource: "site", Kin: []string{"web"}}
+	for _, row := range []struct {
+		record Record
+		want   bool
+	}{
+		{Record{Data: map[string]any{"resource": "site:1"}}, true},
+		{Record{Data: map[string]any{"objects": []any{"resource web"}}}, true},
+		{Record{Data: map[string]any{"affects": []any{"db", "site"}}}, true},
+		{Record{Data: map[string]any{"affects": []any{AllResources}}}, true},
+		{Record{Event: "stop"}, true},
+		{Record{Data: map[string]any{"resource": "vip", "affects": []any{"db"}}}, false},
+	} {
+		if got := q.Matches(&row.record); got != row.want {
+			t.Errorf("Matches(%+v) = %v, want %v", row.record, got, row.want)
+		}
+	}
+}

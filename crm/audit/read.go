@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"time"
 )
 
@@ -32,6 +33,15 @@ func (r *Record) Text(name string) string {
 	default:
 		return fmt.Sprint(v)
 	}
+}
+
+// Times is how often that happened of which the record tells: one for repetitions stands for all since the record before.
+func (r *Record) Times() int {
+	n, _ := strconv.Atoi(r.Text("repeated"))              // mostly it is not there
+	if r.Event == "agent-run" || r.Event == "fence-run" { // these do not count themselves
+		return n + 1
+	}
+	return max(n, 1)
 }
 
 // Hash is that by which the next record and the cluster know it.

@@ -14,7 +14,7 @@ import (
 var saidFirst = []string{"actor", "uid", "user", "login", "verb", "object", "name", "target", "resource", "operation", "agent", "rc", "status", "reason", "objects", "message", "refused", "error", "before", "after", "decision"}
 
 // saidNever are fields that only the chain or a machine needs.
-var saidNever = []string{"sha256", "output_sha256", "env", "source", "key", "signature", "endpoint", "cgroup", "run", "output_bytes", "timeout_ms", "uid", "pid", "intent"}
+var saidNever = []string{"sha256", "output_sha256", "env", "source", "key", "signature", "endpoint", "cgroup", "run", "output_bytes", "timeout_ms", "uid", "pid", "intent", "affects", "kind"}
 
 // Summary says in one line what the record is about, as NAME=VALUE.
 func (r *Record) Summary() string {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
@@ -39,20 +40,17 @@ type changeLog struct {
 // holds nothing up: the change may be the one that saves the services.
 func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index uint64, refusal, err error)) {
 	data := map[string]any{"actor": e.Actor}
-	if e.Who != nil {
-		data["user"] = e.Who.User
-		if e.Who.Login != "" {
-			data["login"] = e.Who.Login
-		}
-		if e.Who.Address != "" {
-			data["address"] = e.Who.Address
-		}
-	}
+	addWho(data, e.Who)
 	e.Audit(data)
-	if s, err := c.d.loop.State(ctx, false); err == nil && e.Config != nil && s.Document != nil {
-		ctx, cancel := context.WithTimeout(ctx, 2*audit.Patience)
-		data["before"], data["after"] = beforeAndAfter(&s.Document.Config, e.Config.Changes, func(agent string) *agents.Metadata { return c.metadata(ctx, agent) })
-		cancel()
+	if s, err := c.d.loop.State(ctx, false); err == nil && s.Document != nil {
+		if ids := affects(&s.Document.Config, e); len(ids) > 0 {
+			data["affects"] = ids
+		}
+		if e.Config != nil {
+			ctx, cancel := context.WithTimeout(ctx, 2*audit.Patience)
+			data["before"], data["after"] = beforeAndAfter(&s.Document.Config, e.Config.Changes, func(agent string) *agents.Metadata { return c.metadata(ctx, agent) })
+			cancel()
+		}
 	}
 	answered := func() {}
 	if e.Config != nil {
@@ -92,6 +90,21 @@ func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index
 		c.futile.put(intentKey(intent), struct{}{}, time.Now(), repeatPause)
 		c.refused.note("change", e.Actor, cmp.Or(err, refusal).Error(), data)
 	}
+}
+
+// addWho adds to a record who is behind its actor; nil = nobody is known.
+func addWho(data map[string]any, who *acl.Identity) map[string]any {
+	if who == nil {
+		return data
+	}
+	data["user"] = who.User
+	if who.Login != "" {
+		data["login"] = who.Login
+	}
+	if who.Address != "" {
+		data["address"] = who.Address
+	}
+	return data
 }
 
 func intentKey(intent map[string]any) [sha256.Size]byte {

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 func auditLevel() *level {
@@ -105,6 +106,11 @@ func auditError(dir string, err error) error {
 
 // readAudit gives the records to each. Who may not read the files asks the daemon, which lets the role security.
 func (s *Shell) readAudit(c *call, q *auditQuery, each func(audit.Record) error) (skipped int, err error) {
+	if q.Resource != "" {
+		if st, err := s.knownState(c.ctx); err == nil && st.Document != nil { // without the cluster the name stands for itself
+			q.Kin = kin(&st.Document.Config, q.Resource)
+		}
+	}
 	if q.all {
 		return s.readAll(c, q, each)
 	}
@@ -136,6 +142,31 @@ func (s *Shell) readAudit(c *call, q *auditQuery, each func(audit.Record) error)
 		return f(r)
 	})
 	return skipped, explain(err)
+}
+
+// knownState returns what this node knows, with or without quorum.
+func (s *Shell) knownState(ctx context.Context) (*command.State, error) {
+	cl, err := s.live()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, apiTime)
+	defer cancel()
+	return cl.State(ctx, false)
+}
+
+// kin lists what is in a resource, and what it is in.
+func kin(c *cib.Configuration, id string) (ids []string) {
+	above := map[string][]string{}
+	cib.EachResource(c, func(r, parent *cib.Resource) {
+		if parent != nil {
+			above[r.ID] = append(slices.Clip(above[parent.ID]), parent.ID)
+		}
+		if slices.Contains(above[r.ID], id) {
+			ids = append(ids, r.ID)
+		}
+	})
+	return append(ids, above[id]...)
 }
 
 func (s *Shell) cmdAuditVerify(c *call) error {
@@ -290,6 +321,7 @@ func (s *Shell) cmdAuditReport(c *call) error {
 			first = r.Time
 		}
 		last = r.Time
+		times := r.Times()
 		events[r.Event]++
 		switch r.Event {
 		case "change":
@@ -303,7 +335,7 @@ func (s *Shell) cmdAuditReport(c *call) error {
 			if !q.json {
 				who = acl.NameOf(r.Text("user"), who, r.Text("login"))
 			}
-			changes[who+": "+what]++
+			changes[who+": "+what] += times
 		case "denied":
 			who := "uid " + r.Text("uid")
 			if r.Text("certificate") != "" { // from another machine
@@ -316,7 +348,7 @@ func (s *Shell) cmdAuditReport(c *call) error {
 				}
 				verb = strings.TrimSpace(verb + " " + r.Text("object"))
 			}
-			denied[who+": "+verb]++
+			denied[who+": "+verb] += times
 		case "agent-run", "fence-run":
 			if r.Text("target") != "" { // else the device was only looked at
 				notable = q.note(notable, &r)
@@ -324,7 +356,7 @@ func (s *Shell) cmdAuditReport(c *call) error {
 			}
 			// 7 is the answer of a probe that finds nothing.
 			if rc := r.Text("rc"); r.Text("status") != "0" || rc != "0" && rc != "7" && rc != "8" {
-				failed[r.Text("resource")+" "+r.Text("operation")+": "+cmp.Or(r.Text("reason"), "exit code "+rc)]++
+				failed[r.Text("resource")+" "+r.Text("operation")+": "+cmp.Or(r.Text("reason"), "exit code "+rc)] += times
 			}
 		case "fence-start", "agent-interrupted", "token-issued", "node-joined", "join-refused", "key-received", "key-dropped",
 			"certificate-renewed", "daemon-start", "daemon-stop", "anomaly", audit.EventLost, "file-changed", audit.EventDropped, audit.EventRecovered, audit.EventDamaged:

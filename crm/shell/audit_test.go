@@ -28,7 +28,7 @@ func auditLog(t *testing.T, root string) string {
 		{"daemon-start", map[string]any{"pid": 7}},
 		{"change", map[string]any{"actor": "uid:0", "objects": []string{"resource web"}, "message": "more web"}},
 		{"change", map[string]any{"actor": "uid:1000", "refused": "it conflicts"}},
-		{"denied", map[string]any{"uid": 1000, "verb": "config:write"}},
+		{"denied", map[string]any{"uid": 1000, "verb": "config:write", "repeated": 59}},
 		{"denied", map[string]any{"uid": 0, "user": "root", "login": "ann", "verb": "resource:stop", "object": "db"}},
 		{"change", map[string]any{"actor": "uid:0", "user": "root", "login": "ann", "objects": []string{"resource db"}}},
 		{"agent-run", map[string]any{"resource": "web", "operation": "start", "rc": 1, "status": 0, "reason": "no disk"}},
@@ -65,8 +65,9 @@ func TestAudit(t *testing.T) {
 		{"refused on a resource", []string{"audit", "show", "--resource", "db"}, []string{"user=root login=ann verb=resource:stop object=db"}, "config:write"},
 		{"people", []string{"audit", "report"}, []string{"root (uid:0, logged in as ann): changes", "root (uid:0, logged in as ann): resource:stop db"}, ""},
 		{"since", []string{"audit", "show", "--since", "2027-01-01"}, nil, "change"},
+		{"days", []string{"audit", "show", "--since", "60000d", "--until", "2026-02-01"}, nil, "change"},
 		{"json", []string{"audit", "show", "--output", "json", "--event", "denied"}, []string{`"verb":"config:write"`}, ""},
-		{"report", []string{"audit", "report"}, []string{"uid:0: changes", "uid:1000: changes that were refused", "uid 1000: config:write", "web start: no disk", "daemon-start", "operation=off"}, "operation=monitor"},
+		{"report", []string{"audit", "report"}, []string{"uid:0: changes", "uid:1000: changes that were refused", "59  uid 1000: config:write", "web start: no disk", "daemon-start", "operation=off"}, "operation=monitor"},
 	} {
 		out := o.must(c.args...)
 		for _, w := range c.want {
