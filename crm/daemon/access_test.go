@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/client/remote"
+	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )
@@ -95,6 +96,10 @@ func TestLive_Remote(t *testing.T) {
 	if _, err := joe.Cluster(ctx); err == nil || !strings.Contains(err.Error(), "revoked") {
 		t.Errorf("with a revoked certificate: %v", err)
 	}
+	m.wait(d, func(*api.Local) bool {
+		list, err := m.client().Audits(ctx, audit.Query{Event: "denied", Last: 1})
+		return err == nil && strings.Contains(strings.Join(list[0].Lines, ""), `"reason":"it was revoked"`)
+	})
 	// After the authority was replaced, while the daemon runs, certificates come with the new one.
 	_, err = m.client().Propose(ctx, &command.Entry{Kind: command.KindKeyRotate, KeyRotate: &command.KeyRotate{Authority: true}})
 	must(t, err)

@@ -87,3 +87,13 @@ func TestAudit_ShowsWhatWasRemoved(t *testing.T) {
 		}
 	}
 }
+
+// A record of what is no change says who asked for it, too.
+func TestAudit_WhoAsked(t *testing.T) {
+	t.Parallel()
+	c := newHandCluster(t)
+	c.a.wait(c.da, func(*api.Local) bool {
+		list, err := c.a.client().Audits(c.ctx, audit.Query{Event: "token-issued", Node: "alpha"})
+		return err == nil && strings.Contains(strings.Join(list[0].Lines, ""), `"user":`)
+	})
+}

@@ -315,7 +315,7 @@ func (p *process) denied(what *acl.DeniedError, endpoint string) {
 		d.copies.wake()
 	}
 	if p.refused.note("denied", id.String(), verb+" "+object+" "+endpoint, map[string]any{"uid": int64(id.UID), "gid": int64(id.GID), "pid": int64(id.PID),
-		"user": id.User, "login": id.Login, "certificate": id.Certificate, "address": id.Address, "verb": verb, "object": object, "endpoint": endpoint}) {
+		"user": id.User, "login": id.Login, "certificate": id.Certificate, "address": id.Address, "verb": verb, "object": object, "endpoint": endpoint, "reason": short(what.Detail)}) {
 		p.log.Warn("request denied", "who", id.Name(), "pid", id.PID, "verb", verb, "object", object)
 	}
 }

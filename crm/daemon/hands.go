@@ -112,7 +112,7 @@ func (h *hands) run(ctx context.Context, r api.RunRequest, actor string) (api.Ru
 
 // here runs an operation on this node.
 func (h *hands) here(ctx context.Context, r api.RunRequest, actor string, begun func(timeout time.Duration)) (api.RunReply, error) {
-	data := map[string]any{"actor": actor, "resource": short(r.Resource), "operation": short(r.Operation)}
+	data := addWho(map[string]any{"actor": actor, "resource": short(r.Resource), "operation": short(r.Operation)}, server.Caller(ctx))
 	p, run, err := h.begin(ctx, r, actor)
 	if err != nil {
 		data["refused"] = short(err.Error())

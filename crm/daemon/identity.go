@@ -520,7 +520,7 @@ func (d *instance) issueToken(ctx context.Context, r api.TokenRequest, actor str
 	if err != nil {
 		return api.TokenReply{}, err
 	}
-	d.note("token-issued", map[string]any{"token": hex.EncodeToString(rec.ID[:]), "name": r.Node, "actor": actor, "expires": rec.Expires.Format(time.RFC3339)})
+	d.note("token-issued", addWho(map[string]any{"token": hex.EncodeToString(rec.ID[:]), "name": r.Node, "actor": actor, "expires": rec.Expires.Format(time.RFC3339)}, server.Caller(ctx)))
 	text, err := token.Text()
 	if err != nil {
 		return api.TokenReply{}, err

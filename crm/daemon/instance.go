@@ -527,7 +527,7 @@ func (d *instance) backend() server.Backend {
 		Local: d.local,
 		Token: d.issueToken,
 		Stop: func(ctx context.Context, actor string) error {
-			d.note("stop", map[string]any{"actor": actor, "name": d.name})
+			d.note("stop", addWho(map[string]any{"actor": actor, "name": d.name}, server.Caller(ctx)))
 			d.loop.post(func() { d.loop.n.Leave(d.loop.now(), time.Now()) })
 			select {
 			case <-d.loop.quit:
@@ -629,7 +629,7 @@ func (d *instance) recover(ctx context.Context, r api.RecoverRequest, actor stri
 	}) {
 		return reply, server.ErrNoQuorum
 	}
-	data := map[string]any{"actor": actor, "dead": r.Dead}
+	data := addWho(map[string]any{"actor": actor, "dead": r.Dead}, server.Caller(ctx))
 	select {
 	case a := <-done:
 		reply.Remove, err = a.remove, a.err

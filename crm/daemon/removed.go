@@ -327,7 +327,7 @@ func (d *instance) acceptsRemoval(e *command.Entry) bool {
 	if doubts == "" {
 		return false
 	}
-	d.note("stop", map[string]any{"actor": e.Actor, "name": d.name})
+	d.note("stop", addWho(map[string]any{"actor": e.Actor, "name": d.name}, e.Who))
 	d.loop.fail(errDismissed)
 	return true
 }

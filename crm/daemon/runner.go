@@ -105,7 +105,16 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 			if user != nil {
 				uid = int(user.UID)
 			}
-			if _, err := records.Append("agent-metadata", map[string]any{"agent": ref.String(), "file": program.Path, "sha256": program.SHA256, "uid": uid,
+			var reason string
+			switch {
+			case o.TimedOut:
+				reason = "no answer in time"
+			case o.Cancelled:
+				reason = "cancelled"
+			case o.Signal != 0:
+				reason = "ended by signal: " + o.Signal.String()
+			}
+			if _, err := records.Append("agent-metadata", map[string]any{"reason": reason, "agent": ref.String(), "file": program.Path, "sha256": program.SHA256, "uid": uid,
 				"rc": o.Exit, "duration_us": o.Duration.Microseconds()}, false); err != nil {
 				log.Error("no audit record of a run", "agent", ref.String(), "error", err)
 			}

@@ -139,9 +139,9 @@ func (d *instance) traces(ctx context.Context, actor string) (<-chan api.Traced,
 	if !ok {
 		return nil, nil, &server.StateError{Message: fmt.Sprintf("%d traces are open already", maxTraces), Hint: "end one"}
 	}
-	if _, err := d.client.Audit(ctx, "trace-begin", map[string]any{"actor": actor}, true); err != nil {
+	if _, err := d.client.Audit(ctx, "trace-begin", addWho(map[string]any{"actor": actor}, server.Caller(ctx)), true); err != nil {
 		end()
 		return nil, nil, fmt.Errorf("a trace is shown only if it is recorded: %w", err)
 	}
-	return messages, func() { end(); d.note("trace-end", map[string]any{"actor": actor}) }, nil
+	return messages, func() { end(); d.note("trace-end", addWho(map[string]any{"actor": actor}, server.Caller(ctx))) }, nil
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -128,12 +129,13 @@ func (l *remoteListener) shake(ctx context.Context, raw net.Conn) {
 	}
 	c := &limitedConn{Conn: t}
 	who, err := l.identify(ctx, t.ConnectionState())
+	c.id = acl.Identity{UID: acl.NoUID, GID: acl.NoUID, User: who.Name, Certificate: who.Serial}
+	c.id.Address, _, _ = net.SplitHostPort(raw.RemoteAddr().String())
 	if err != nil {
+		l.s.shutOut(c.id, err)
 		l.refuse(t, err)
 		return
 	}
-	c.id = acl.Identity{UID: acl.NoUID, GID: acl.NoUID, User: who.Name, Certificate: who.Serial}
-	c.id.Address, _, _ = net.SplitHostPort(raw.RemoteAddr().String())
 	if !l.s.connections.take(holder(c.id), false) {
 		l.refused.tell(t, busy)
 		return
@@ -165,6 +167,12 @@ func (l *remoteListener) shake(ctx context.Context, raw net.Conn) {
 func (l *remoteListener) refuse(c net.Conn, err error) {
 	l.s.cfg.Logger.Warn("client on another machine is refused", "from", c.RemoteAddr().String(), "error", err)
 	l.refused.tell(c, finalAnswer(http.StatusForbidden, refusal(err)))
+}
+
+// shutOut has it recorded that a certificate did not let a client in. Of one that is not the cluster's, or has expired, only the address is known.
+func (s *Server) shutOut(id acl.Identity, why error) {
+	id.Certificate = cmp.Or(id.Certificate, "invalid")
+	_ = s.denied(&acl.DeniedError{Identity: id, Verb: "login", Detail: why.Error()}, "") // the client is told by the caller
 }
 
 func refusal(err error) api.Error {

@@ -273,6 +273,16 @@ func (s *Server) serve(ctx context.Context, l net.Listener) error {
 	return nil
 }
 
+// Caller returns who has made the request of a context that a function of Backend is given; nil = it is that of no request.
+func Caller(ctx context.Context) *acl.Identity {
+	identity, ok := ctx.Value(identityKey{}).(func() acl.Identity)
+	if !ok {
+		return nil
+	}
+	id := identity()
+	return &id
+}
+
 // door is the one way in.
 func (s *Server) door(e api.Endpoint, h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -286,6 +296,7 @@ func (s *Server) door(e api.Endpoint, h handler) http.Handler {
 			s.catchUp(r.Context())
 		}
 		if s.revoked(r.Context(), id) { // his connection ends a moment later
+			s.shutOut(id, errRevoked)
 			s.fail(w, http.StatusForbidden, refusal(errRevoked))
 			return
 		}
@@ -734,7 +745,7 @@ func (s *Server) dump(w http.ResponseWriter, r *http.Request, id acl.Identity) e
 	if err := s.mayRun(r.Context(), id, &api.RunRequest{Resource: req.Resource}); err != nil {
 		return err
 	}
-	reply, err := s.cfg.Backend.Dump(r.Context(), req, id.String())
+	reply, err := s.cfg.Backend.Dump(r.Context(), req, id.Name())
 	if err != nil {
 		return err
 	}
@@ -752,7 +763,7 @@ func (s *Server) drill(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 			return s.denied(err, api.PathDrill)
 		}
 	}
-	reply, err := s.cfg.Backend.Drill(r.Context(), req, id.String())
+	reply, err := s.cfg.Backend.Drill(r.Context(), req, id.Name())
 	if err != nil {
 		return err
 	}
