@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -226,5 +227,21 @@ func TestRun_NoHashOfSecrets(t *testing.T) {
 		if _, exe := a.Run(t.Context(), request("p", "Good", agents.OpMonitor, nil), secrets); (exe.OutputSHA256 == "") != (secrets != nil) {
 			t.Errorf("with %d secrets the hash is %q", len(secrets), exe.OutputSHA256)
 		}
+	}
+}
+
+// Many resources of one agent ask at the same moment when a node starts.
+func TestMetadata_AskedOnce(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "agents")
+	write(t, filepath.Join(dir, "p", "Good"), good, 0o755)
+	a := setup(t, dir)
+	var group sync.WaitGroup
+	for range 10 {
+		group.Go(func() { _, _ = a.Metadata(t.Context(), agents.Ref{Class: "ocf", Provider: "p", Type: "Good"}) })
+	}
+	group.Wait()
+	if runs, err := os.ReadFile(filepath.Join(dir, "..", "count")); err != nil || string(runs) != "run\n" {
+		t.Errorf("the runs are %q, %v, want one", runs, err)
 	}
 }

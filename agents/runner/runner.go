@@ -191,6 +191,9 @@ func (r *Runner) Recover(l *subprocess.Launcher) error {
 	for _, run := range runs {
 		short := func(s string) string { return agents.CleanLine(s, agents.MaxReason) }
 		data := map[string]any{"file": short(run.Path), "run": short(run.Label), "leftover": run.Leftover}
+		if resource, operation, ok := run.Operation(); ok {
+			data["resource"], data["operation"] = short(resource), short(operation)
+		}
 		if _, auditErr := r.cfg.Audit.Append("agent-interrupted", data, false); auditErr != nil {
 			r.log.Error("no audit record of an interrupted run", "operation", run.Label, "error", auditErr)
 		}

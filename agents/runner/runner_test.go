@@ -474,7 +474,7 @@ func TestRecover(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(journal, "run-1"), []byte(mark+"\n/agents/p/T\ndb stop a.1\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(journal, "run-1"), []byte(mark+"\n/agents/p/T\nagent db stop a.1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	l := &log{}
@@ -484,7 +484,7 @@ func TestRecover(t *testing.T) {
 	if _, sig, err := child.Wait(); sig != syscall.SIGKILL || err != nil {
 		t.Errorf("the run ended with %v, %v, want SIGKILL", sig, err)
 	}
-	l.find(t, "agent-interrupted", "file:/agents/p/T", "run:db stop a.1", "leftover:0")
+	l.find(t, "agent-interrupted", "file:/agents/p/T", "run:agent db stop a.1", "resource:db", "operation:stop", "leftover:0")
 }
 
 func secretFile(t *testing.T, path, text string, mode os.FileMode) {

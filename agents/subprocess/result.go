@@ -93,11 +93,22 @@ func (r *Redactor) Mask(text []byte, cut bool) []byte {
 // messages is found, and masking has something to cut.
 const resultTail = 16 << 10
 
+// Operation returns what RunAgent has written into the label; ok is false for other runs.
+func (i *Interrupted) Operation() (resource, operation string, ok bool) {
+	rest, ok := strings.CutPrefix(i.Label, agentLabel)
+	resource, rest, _ = strings.Cut(rest, " ")
+	operation, _, _ = strings.Cut(rest, " ")
+	return resource, operation, ok
+}
+
+// agentLabel begins the label of an operation of a resource.
+const agentLabel = "agent "
+
 // RunAgent runs a checked program for a request and turns the outcome into a result. Path, Timeout, Tail and
 // Started of the spec are filled in from the arguments. Output takes at most output bytes in the result.
 func (l *Launcher) RunAgent(ctx context.Context, req agents.Request, program Program, spec Spec, secrets map[string]agents.Secret, output int) (agents.Result, agents.Execution) {
 	spec.Path, spec.Timeout, spec.Tail = program.Path, req.Timeout, max(resultTail, min(2*output, MaxTail))
-	spec.Label = fmt.Sprintf("%s %s %s", req.Resource, req.Operation, req.ID)
+	spec.Label = agentLabel + fmt.Sprintf("%s %s %s", req.Resource, req.Operation, req.ID)
 	exe := agents.Execution{File: program.Path, SHA256: program.SHA256, Args: spec.Args, UID: os.Geteuid()}
 	if spec.User != nil {
 		exe.UID = int(spec.User.UID)
@@ -200,13 +211,23 @@ const maxCachedMetadata = 256
 // is ready; it may be used by several goroutines.
 type MetadataCache struct {
 	mu    sync.Mutex
-	texts map[string][]byte // by path and SHA-256
+	texts map[string][]byte        // by path and SHA-256
+	turns map[string]chan struct{} // by path: full while the program is asked
 }
 
 // Get returns what the program prints when it is run as the spec says; Path, Timeout, Head and Tail of the
 // spec are filled in. A program that fails, does not answer or prints too much gives agents.ErrMetadata.
 func (c *MetadataCache) Get(ctx context.Context, l *Launcher, ref agents.Ref, program Program, spec Spec) ([]byte, error) {
 	key := program.Path + " " + program.SHA256
+	turn, patience := c.turn(program.Path), time.NewTimer(MetadataTimeout)
+	defer patience.Stop()
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-patience.C: // behind a program that hangs the waits would add up
+	case <-ctx.Done():
+		return nil, fmt.Errorf("metadata of %s: %w", ref, ctx.Err())
+	}
 	c.mu.Lock()
 	text, found := c.texts[key]
 	c.mu.Unlock()
@@ -244,6 +265,19 @@ func (c *MetadataCache) Get(ctx context.Context, l *Launcher, ref agents.Ref, pr
 	}
 	c.texts[key] = o.Stdout.Head
 	return o.Stdout.Head, nil
+}
+
+// turn lets one at a time ask a program: who has waited finds the answer.
+func (c *MetadataCache) turn(path string) chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.turns[path] == nil {
+		if len(c.turns) >= maxCachedMetadata || c.turns == nil {
+			c.turns = map[string]chan struct{}{}
+		}
+		c.turns[path] = make(chan struct{}, 1)
+	}
+	return c.turns[path]
 }
 
 // ask runs a program for its metadata, and tells of it.
