@@ -40,6 +40,9 @@ type Finding struct {
 // backupAge is how old the newest backup may be.
 const backupAge = 48 * time.Hour
 
+// forwardAge is how long ago the audit log may have been sent. A forwarder that runs says each minute that it is up to date.
+const forwardAge = 15 * time.Minute
+
 // practices are judged in this order. Each check names what is wrong; none = all is well.
 var practices = []struct {
 	name, why, mend string
@@ -181,6 +184,8 @@ func backups(f *Facts) []string {
 func told(f *Facts) (wrong []string) {
 	if f.Forwarded.IsZero() {
 		wrong = append(wrong, "the audit log of "+f.Local.Node+" goes nowhere else")
+	} else if age := f.Now.Sub(f.Forwarded); age > forwardAge {
+		wrong = append(wrong, fmt.Sprintf("the audit log of %s was last sent elsewhere %d minutes ago", f.Local.Node, int(age.Minutes())))
 	}
 	return append(wrong, unalerted(f)...)
 }

@@ -58,6 +58,7 @@ func TestScore(t *testing.T) {
 		{"8 the newest backup that was tried is 3 days old", func(f *Facts) { f.Backup = f.Now.Add(-80 * time.Hour) }},
 		{"8 there is no backup", func(f *Facts) { f.Backup = time.Time{} }},
 		{"9 no alert", func(f *Facts) { f.State.Document.Config.Alerts = nil }},
+		{"9 the audit log of a was last sent", func(f *Facts) { f.Forwarded = f.Now.Add(-time.Hour) }},
 		{"9 the audit log of a goes nowhere", func(f *Facts) { f.Forwarded = time.Time{} }},
 		{"10 there is no quorum", func(f *Facts) { f.Unsure = "there is no quorum" }},
 		{"10 when a node is lost, these do not come back: web", func(f *Facts) { f.Gone = []string{"web", "web"} }},

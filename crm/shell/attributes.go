@@ -63,7 +63,11 @@ func (s *Shell) attributeCommand(c *call, o *attributeOwner, args []string) erro
 		return nil
 	}
 	var warnings []string
-	err := s.changeOne(c.ctx, o.scope, fmt.Sprintf("crm %s %s %s %s", c.cmd.name, o.name, action, name), func(doc *cib.Document) error {
+	level := "resource"
+	if o.scope.Node != "" {
+		level = "node"
+	}
+	err := s.changeOne(c.ctx, o.scope, fmt.Sprintf("crm %s %s %s %s %s", level, c.cmd.name, o.name, action, name), func(doc *cib.Document) error {
 		before := doc.Clone()
 		list, err := o.find(doc)
 		if err != nil {

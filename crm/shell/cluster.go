@@ -424,16 +424,18 @@ func (s *Shell) cmdHealth(c *call) error {
 	s.showHealth(l)
 	ctx, cancel := context.WithTimeout(c.ctx, apiTime)
 	defer cancel()
+	verdict := "All is well"
 	if st, err := cl.State(ctx, true); err == nil { // not every role may read it
 		// They leave the exit code alone: an edit of quorated.toml raises one.
 		for _, alarm := range security.Alarms(st) {
 			s.warn("alarm %s", alarm)
+			verdict = "Look into the alarms. Apart from them"
 		}
 	}
 	if len(bad) > 0 {
 		return coded("unhealthy", &errorList{bad}, "")
 	}
-	s.printf("All is well: %s is quorate, peers reachable on all links: %d.\n", l.Cluster, len(l.Peers))
+	s.printf("%s: %s is quorate, peers reachable on all links: %d.\n", verdict, l.Cluster, len(l.Peers))
 	return nil
 }
 

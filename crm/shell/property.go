@@ -27,7 +27,7 @@ func (s *Shell) cmdMaintenanceMode(c *call) error {
 
 // setProperty sets a cluster property in the set that tools use.
 func (s *Shell) setProperty(c *call, name, value string) error {
-	return s.change(c.ctx, fmt.Sprintf("crm %s %s=%s", c.cmd.name, name, value), func(doc *cib.Document) error {
+	return s.change(c.ctx, fmt.Sprintf("crm configure property %s=%s", name, value), func(doc *cib.Document) error {
 		cib.SetOption(&doc.Config, &doc.Config.Properties, cib.CanonicalProperty, cib.BootstrapSet, name, value)
 		return nil
 	})

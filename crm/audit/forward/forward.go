@@ -78,6 +78,7 @@ func Run(ctx context.Context, cfg Config, t *Target) error {
 	}
 	log := audit.Follow(cfg.Dir, done)
 	var missed uint64
+	var alive time.Time
 	var out io.WriteCloser
 	defer func() {
 		if out != nil {
@@ -157,6 +158,10 @@ func Run(ctx context.Context, cfg Config, t *Target) error {
 			if len(list) == batch {
 				continue
 			}
+		}
+		if now := time.Now(); err == nil && !silent && now.Sub(alive) > time.Minute {
+			alive = now
+			_ = os.Chtimes(cfg.State, now, now) // for "crm security score"; before the first record there is no folder
 		}
 		if cfg.Once && err == nil {
 			return nil
