@@ -97,3 +97,18 @@ func TestAudit_WhoAsked(t *testing.T) {
 		return err == nil && strings.Contains(strings.Join(list[0].Lines, ""), `"user":`)
 	})
 }
+
+// Who stopped a node is known while it is off.
+func TestAudit_StopIsCopied(t *testing.T) {
+	t.Parallel()
+	c := newHandCluster(t)
+	c.a.wait(c.da, func(*api.Local) bool { // beta knows its keeper
+		files, _ := filepath.Glob(filepath.Join(c.a.paths.nodeDir(), "audit-copies", "*", "*.jsonl"))
+		return len(files) > 0
+	})
+	must(t, c.b.client().Stop(c.ctx))
+	a, err := audit.Ask(filepath.Join(c.a.paths.nodeDir(), "audit-copies", "2-000001"), audit.Query{Event: "stop"})
+	if err != nil || len(a.Lines) != 1 || !strings.Contains(a.Lines[0], `"user":`) {
+		t.Errorf("the copy has %+v, %v", a, err)
+	}
+}

@@ -100,6 +100,18 @@ func (c *auditCopies) Run(ctx context.Context) {
 	}
 }
 
+// last writes a record and has it copied at once, for a node that is about to leave: else nobody could tell who stopped it while it is off. A disk or a
+// keeper that hangs holds it up for a second at most.
+func (c *auditCopies) last(ctx context.Context, event string, data map[string]any) {
+	ctx, cancel := context.WithTimeout(ctx, 2*audit.Patience)
+	defer cancel()
+	if _, err := c.d.client.Audit(ctx, event, data, true); err != nil {
+		c.d.log.Warn("audit log", "event", event, "error", err)
+	}
+	for wanted := (map[membership.NodeID]uint64{}); ctx.Err() == nil && c.send(ctx, wanted); {
+	}
+}
+
 // send gives each keeper the next records that it wants, and reports whether one has got further.
 func (c *auditCopies) send(ctx context.Context, wanted map[membership.NodeID]uint64) (further bool) {
 	ctx, cancel := context.WithTimeout(ctx, pastTime)

@@ -527,7 +527,7 @@ func (d *instance) backend() server.Backend {
 		Local: d.local,
 		Token: d.issueToken,
 		Stop: func(ctx context.Context, actor string) error {
-			d.note("stop", addWho(map[string]any{"actor": actor, "name": d.name}, server.Caller(ctx)))
+			d.copies.last(ctx, "stop", addWho(map[string]any{"actor": actor, "name": d.name}, server.Caller(ctx)))
 			d.loop.post(func() { d.loop.n.Leave(d.loop.now(), time.Now()) })
 			select {
 			case <-d.loop.quit:
