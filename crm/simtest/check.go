@@ -422,7 +422,7 @@ func (m *machine) stuck(name string) bool {
 	return failed(name) || slices.ContainsFunc(stopsAfter[name], failed)
 }
 
-// stops checks that nothing runs on a node that has been without quorum for long.
+// stops checks that nothing runs on a node that has been without quorum for long, if its processes run.
 func (c *checker) stops() {
 	c.w.topology()
 	limit := stopLimit
@@ -431,7 +431,7 @@ func (c *checker) stops() {
 	}
 	for _, m := range c.w.machines {
 		p := m.proc
-		if p == nil || c.w.now < p.pausedUntil+limit || c.w.now < p.began+limit || m.cutOff() < limit {
+		if p == nil || m.frozen || c.w.now < p.pausedUntil+limit || c.w.now < p.began+limit || m.cutOff() < limit {
 			continue
 		}
 		for _, name := range sortedServices(m) {
