@@ -71,9 +71,9 @@ func (c *Constraint) resources() []string {
 	return slices.DeleteFunc(ids, func(id string) bool { return id == "" })
 }
 
-// Resources returns the ids, sorted. It sets All where one of them is a node for others.
+// Resources returns the ids, sorted, unless All is set. It sets All where one of them is a node for others.
 func (a *Affected) Resources() []string {
-	if len(a.named) == 0 {
+	if a.All || len(a.named) == 0 {
 		return nil
 	}
 	next, hosts := map[string][]string{}, map[string]bool{} // next: what an id bears on

@@ -38,7 +38,7 @@ func HoldsPassword(text string) bool {
 
 // Hides is the function of that name for a parameter of an agent, which is asked, too.
 func (p Private) Hides(agent *Resource, name, value string) bool {
-	return Hides(name, value) || isOpen(value) && agent.Type != "" && p(agent, name)
+	return Hides(name, value) || isOpen(value) && p != nil && agent.Type != "" && p(agent, name)
 }
 
 // Setting is a name with its value, somewhere in an object.
