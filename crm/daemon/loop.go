@@ -149,8 +149,8 @@ func (l *loop) post(f func()) bool {
 func (l *loop) Run(ctx context.Context) (err error) {
 	defer close(l.quit)
 	defer func() {
-		if stays := l.mark(true); stays != nil {
-			err = errors.Join(err, stays)
+		if err != nil { // else it ends with its runner, which was killed
+			err = errors.Join(err, l.mark(true))
 		}
 	}()
 	ctx, cancel := context.WithCancel(ctx)

@@ -21,7 +21,7 @@ func (p Paths) nodeRunDir() string { return filepath.Join(p.Run, "node") }
 const resumeRenewal = node.ResumeWithin / 5
 
 // resumeMark is a file that tells the next node process that this one was node.Resumable, and when. It is left behind only by a process that
-// is killed. The zero value keeps none.
+// is killed, or whose runner is. The zero value keeps none.
 type resumeMark struct {
 	path    string
 	who     string        // this boot, and the member

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -17,7 +18,7 @@ import (
 // the power switch of the lab.
 var siteCases = []labCase{
 	{name: "two-nodes", help: "two machines with a power switch are pulled apart in several ways", run: (*trial).pullApart, long: true, nodes: 2},
-	{name: "survivor-kill", help: "one of two machines loses power, and the daemon of the other is killed while it fences", run: survivorKill, long: true, nodes: 2},
+	{name: "survivor-kill", help: "one of two machines loses power, and the runner of the other is killed while it fences", run: survivorKill, long: true, nodes: 2},
 	{name: "witness", help: "two machines and a witness, with watchdogs only, are pulled apart in several ways", run: witnessSite, long: true, nodes: 3},
 	{name: "watchdogs", help: "machines with watchdogs only are pulled apart in several ways", run: watchdogSite, long: true, least: 3},
 	{name: "shared-disk", help: "two machines with a shared disk and watchdogs are pulled apart in several ways", run: diskSite, long: true, nodes: 2},
@@ -63,8 +64,20 @@ func survivorKill(t *trial) error {
 	return t.lose(false, 25*time.Second, func(m *machine) error {
 		other := t.nodes[1-m.index]
 		t.setVoters([]string{other.name})
-		return errors.Join(t.isolate(m), t.powerCut(m), t.sleep(t.profile.dead+300*time.Millisecond),
-			t.signal(other, syscall.SIGKILL, false, "SIGKILL of the survivor's daemon"))
+		if err := errors.Join(t.isolate(m), t.powerCut(m), t.sleep(t.profile.dead+300*time.Millisecond)); err != nil {
+			return err
+		}
+		h, err := other.powered()
+		if err != nil {
+			return err
+		}
+		t.note("SIGKILL of the runner of %s, which its node process outlives", other.name)
+		for _, pid := range h.daemon(false) {
+			if !slices.Contains(h.daemon(true), pid) {
+				err = errors.Join(err, syscall.Kill(pid, syscall.SIGKILL))
+			}
+		}
+		return err
 	}, func(*machine) error {
 		defer t.setVoters(voters)
 		return t.heal()

@@ -15,7 +15,7 @@ import (
 const ResumeWithin = 10 * time.Second
 
 // Resumable reports whether the next process may be told Config.Resumes if this one is killed now. That it is not so any more must be
-// noted before an Output is carried out, and when the process ends by itself.
+// noted before an Output is carried out, and when the process ends for an error.
 func (n *Node) Resumable() bool {
 	return len(n.votes.conf.Voters) == 2 && n.votes.missesNothing() && !n.leaving
 }
