@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/signal"
@@ -9,7 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/agents/subprocess"
@@ -33,22 +33,48 @@ func (c *WatchdogConfig) resetOnce(p Paths) {
 	}
 }
 
-// startBackstop starts a process that outlives this one, if the software watchdog is armed.
-func startBackstop(p Paths, log hclog.Logger) {
-	if _, _, armed := p.readWatchdogNote(); !armed {
-		return
-	}
-	if err := subprocess.Detach(processArgs(BackstopVerb, p.Root), []string{"GOMAXPROCS=1"}); err != nil {
-		log.Error("the watchdog has no process of its own: it ends if quorated is killed", "error", err)
-	}
+// backstopLock is held by the backstop.
+func (p Paths) backstopLock() (*os.File, error) {
+	return os.OpenFile(p.watchdogNote()+".lock", os.O_RDWR|os.O_CREATE, 0o600)
 }
+
+// startBackstop starts a process that outlives this one, if the software watchdog is armed and has none.
+func startBackstop(p Paths) error {
+	if _, _, armed := p.readWatchdogNote(); !armed {
+		return nil
+	}
+	lock, err := p.backstopLock()
+	if err == nil {
+		defer lock.Close()
+		if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
+			return nil
+		}
+		err = unix.Flock(int(lock.Fd()), unix.LOCK_UN)
+	}
+	if err == nil {
+		err = subprocess.Detach(processArgs(BackstopVerb, p.Root), []string{"GOMAXPROCS=1"})
+	}
+	if err != nil {
+		return fmt.Errorf("start the process of the software watchdog: %w", err)
+	}
+	return nil
+}
+
+// backed is the software watchdog. Each time it is fed, it sees to it that its backstop is there.
+type backed struct {
+	watchdog.Device
+	paths Paths
+}
+
+// Feed implements watchdog.Device.
+func (b backed) Feed() error { return errors.Join(b.Device.Feed(), startBackstop(b.paths)) }
 
 // RunBackstop resets the machine when the software watchdog is not fed and its own process has not done so. It returns when the watchdog is
 // disarmed, and at once when another process does this.
 func RunBackstop(o Options) error {
 	p := PathsOf(o.Root)
 	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP) // meant for the daemon, which disarms it when nothing runs any more
-	lock, err := os.OpenFile(p.watchdogNote()+".lock", os.O_RDWR|os.O_CREATE, 0o600)
+	lock, err := p.backstopLock()
 	if err != nil {
 		return err
 	}
@@ -57,18 +83,8 @@ func RunBackstop(o Options) error {
 	if err != nil {
 		return err
 	}
-	// The note is looked for after the lock is free again: the process that was started for a new one may have found it taken.
-	for armed, fired := true, false; armed && !fired; _, _, armed = p.readWatchdogNote() {
-		if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
-			return nil
-		}
-		watchdog.Backstop(p.readWatchdogNote, watchdog.Now, launcher.KillAll, func(n watchdog.Note) {
-			fired = true
-			(&WatchdogConfig{Reset: n.Reset}).resetOnce(p)
-		})
-		if err := unix.Flock(int(lock.Fd()), unix.LOCK_UN); err != nil {
-			return err
-		}
+	if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+		watchdog.Backstop(p.readWatchdogNote, watchdog.Now, launcher.KillAll, func(n watchdog.Note) { (&WatchdogConfig{Reset: n.Reset}).resetOnce(p) })
 	}
 	return nil
 }

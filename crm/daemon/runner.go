@@ -79,7 +79,10 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	p := PathsOf(o.Root)
-	startBackstop(p, hclog.Default()) // the one before may have been killed with the daemon, and this start may fail
+	// The one before may have been killed with the daemon, and this start may fail.
+	if err := startBackstop(p); err != nil {
+		hclog.Default().Error("the watchdog stays armed", "error", err)
+	}
 	cfg, err := LoadConfig(p.ConfigFile())
 	if err != nil {
 		return err

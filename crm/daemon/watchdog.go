@@ -78,10 +78,7 @@ func (c *WatchdogConfig) keeper(p Paths, launcher *subprocess.Launcher, log hclo
 		open = func() (watchdog.Device, error) {
 			dev, err := watchdog.Noted(func() watchdog.Device { return watchdog.NewSoft(c.time, launcher.EndAll, func() { c.resetOnce(p) }) },
 				p.watchdogNote(), watchdog.Note{Boot: machineBoot(), Reset: c.Reset}, c.time)
-			if err == nil {
-				startBackstop(p, log)
-			}
-			return dev, err
+			return backed{dev, p}, err
 		}
 	}
 	k := watchdog.NewKeeper(c.time, open, func(text string, err error) { log.Error(text, "error", err) })

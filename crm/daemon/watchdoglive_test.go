@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -84,6 +85,10 @@ func TestLive_WatchdogOutlivesTheDaemon(t *testing.T) {
 		d := m.runs()
 		must(t, m.client().Init(t.Context(), api.InitRequest{Cluster: "test", Node: "alpha", Links: m.links()}))
 		m.wait(d, func(*api.Local) bool { return strings.Contains(d.out.String(), "the watchdog is armed") })
+		var first, second int
+		m.wait(d, func(*api.Local) bool { first = backstopOf(m); return first != 0 })
+		must(t, syscall.Kill(first, syscall.SIGKILL)) // another one comes
+		m.wait(d, func(*api.Local) bool { second = backstopOf(m); return second != 0 && second != first })
 		must(t, d.cmd.Process.Signal(sig))
 		awaitReset(t, mark, d)
 		m.stop(d)
@@ -120,4 +125,23 @@ func TestLive_SharedDisk(t *testing.T) {
 	must(t, os.Remove(mark))
 	d = m.runs()
 	until("the machine was not reset by a message that is older than its process", reset)
+}
+
+// backstopOf is the process that holds the lock of the backstop, by proc_locks(5); 0 = none.
+func backstopOf(m *machine) int {
+	var lock syscall.Stat_t
+	list, err := os.ReadFile("/proc/locks")
+	if err != nil || syscall.Stat(m.paths.watchdogNote()+".lock", &lock) != nil {
+		return 0
+	}
+	for line := range strings.Lines(string(list)) {
+		if f := strings.Fields(line); len(f) > 5 && strings.HasSuffix(f[5], fmt.Sprint(":", lock.Ino)) {
+			// The runner has it for a moment when it looks.
+			if args, _ := os.ReadFile("/proc/" + f[4] + "/cmdline"); strings.HasSuffix(string(args), BackstopVerb+"\x00--root\x00"+m.paths.Root+"\x00") {
+				pid, _ := strconv.Atoi(f[4])
+				return pid
+			}
+		}
+	}
+	return 0
 }
