@@ -27,6 +27,27 @@ func arriving(s *command.State, node string) bool {
 	return false
 }
 
+// stillSending lists the live migrations by which lost nodes may yet bring the resource of an action to its node. A stop or a probe there could
+// end just before it arrives, and would be believed. So they wait until the source is fenced, or has told its result. Without fencing nothing would end that.
+func (w *walker) stillSending(a *transition.Action) (list []command.Pending) {
+	for _, p := range w.sending {
+		if _, target := migration(&p); a.Resource != nil && p.Resource == a.Resource.ID && target == a.Node {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+// lostMigrations are the operations that stillSending is about.
+func (l *Leader) lostMigrations() (list []command.Pending) {
+	for i := range l.state.Pending {
+		if p := &l.state.Pending[i]; p.Task == "migrate_to" && !l.awaited(*p) && cib.IsTrue(cib.EffectiveProperty(l.state.Document, "fencing-enabled")) {
+			list = append(list, *p)
+		}
+	}
+	return list
+}
+
 // migratedSince reports whether a live migration has brought the node a resource of which the present decision may not know. The next one is
 // due then, or when what is left of the migration has ended.
 func (l *Leader) migratedSince(node string) bool {

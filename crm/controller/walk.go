@@ -20,7 +20,8 @@ type walker struct {
 	deferred []Deferral
 	handing  map[string]int // actions of dispatch by node
 	unheard  map[string][]hearsay
-	all      bool // what has the highest priority begins at any time, the rest only when no newer decision is due
+	sending  []command.Pending // see stillSending
+	all      bool              // what has the highest priority begins at any time, the rest only when no newer decision is due
 }
 
 // walk starts every action of the present transition that may start now.
@@ -32,7 +33,7 @@ func (l *Leader) walk(wall time.Time) {
 	if !l.fresh && len(l.graph.Synapses)+len(l.tails)+len(l.left)+len(l.deferred) == 0 {
 		return // a cluster at rest
 	}
-	w := walker{l: l, wall: wall, handing: map[string]int{}, unheard: l.unheard(), all: l.fresh || !l.dirty && !l.configured && l.asked == nil}
+	w := walker{l: l, wall: wall, handing: map[string]int{}, unheard: l.unheard(), sending: l.lostMigrations(), all: l.fresh || !l.dirty && !l.configured && l.asked == nil}
 	for _, t := range l.tails {
 		w.pass(t.progress, t.transition, t.inFlight, t.kept)
 		if w.all {
@@ -133,6 +134,9 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			if m := l.state.Member(to); m != nil && m.Online {
 				return l.handed.hold(to)
 			}
+		}
+		if on := w.stillSending(a); len(on) > 0 {
+			return w.deferFor(a, on...)
 		}
 		if present {
 			if on := l.changing(a, inFlight); len(on) > 0 {

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -257,6 +258,7 @@ func (m *machine) run(p *process, req agents.Request) {
 		end = func() { m.demoted(s) }
 	case agents.OpMigrateTo:
 		target := w.machineByName(req.Meta["migrate_target"])
+		took = cmp.Or(w.migrates, took)
 		end = func() {
 			if !s.active || s.broken || !target.on {
 				ok = agents.RCGeneric

@@ -95,6 +95,7 @@ type world struct {
 
 	thinking           time.Duration  // longest decision
 	slowest, slowUntil time.Duration  // longest start or stop while agents are slow, and when they were last
+	migrates           time.Duration  // how long migrate_to takes; 0 = as other operations
 	lull               bool           // no fault is near
 	healed             bool           // all faults have ended
 	untouched          bool           // nothing has happened that is a reason to start, stop, promote or demote anything (I20)

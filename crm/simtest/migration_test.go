@@ -1,0 +1,32 @@
+package simtest
+
+import (
+	"testing"
+	"time"
+)
+
+// TestMigration_SourceIsLost: the source of a live migration is cut off, and the service reaches the target before the source is fenced. A stop
+// there before that would find nothing, and the service would then run twice (I1).
+func TestMigration_SourceIsLost(t *testing.T) {
+	for seed := uint64(1); seed <= 6; seed++ {
+		cfg := Config{Seed: seed, Nodes: 5, kind: []fenceKind{fenceStatus, fenceWatchdog}[seed%2], script: func(w *world) {
+			source := w.machineByName(w.ledger.holders("vm")[0])
+			w.migrates, w.power.slow = 5*time.Second, 3*time.Second
+			w.operator.ban("vm", source.name, true)
+			var target string
+			for end := w.now + 10*time.Second; target == "" && w.now < end && w.run(w.now+10*time.Millisecond); {
+				for _, id := range source.runOrder {
+					target += source.runs[id].req.Meta["migrate_target"]
+				}
+			}
+			w.want(target != "", "vm does not migrate")
+			w.migrates = 0
+			w.cutFor(40*time.Second, source.paths(true, true))
+			w.operator.ban("vm", target, true)
+			w.run(w.now + 39*time.Second)
+			holders := w.ledger.holders("vm")
+			w.want(len(holders) == 1 && holders[0] != target, "vm runs on %v", holders)
+		}}
+		fail(t, simulate(t, cfg), cfg)
+	}
+}
