@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/controller"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/timing"
 	"github.com/quorate/quorate/crm/transition"
 	"github.com/quorate/quorate/membership"
 )
@@ -422,6 +423,20 @@ func (m *machine) stuck(name string) bool {
 	return failed(name) || slices.ContainsFunc(stopsAfter[name], failed)
 }
 
+// slowDevice is how much longer the services of one of two voters may run on: as long as the last fencing took by the history, where that is
+// more than is allowed for a first one. The leader has such a head start.
+func slowDevice(p *process) time.Duration {
+	for _, r := range slices.Backward(p.n.State().Fencing) {
+		if took := time.Duration(r.Ended-r.Started) * time.Millisecond; r.OK && !r.Late && r.Started > 0 {
+			if took <= timing.FirstHeadStart || len(p.n.Members().Voters) != 2 {
+				break
+			}
+			return min(took, stopLimit)
+		}
+	}
+	return 0
+}
+
 // stops checks that nothing runs on a node that has been without quorum for long, if its processes run.
 func (c *checker) stops() {
 	c.w.topology()
@@ -431,7 +446,7 @@ func (c *checker) stops() {
 	}
 	for _, m := range c.w.machines {
 		p := m.proc
-		if p == nil || m.frozen || c.w.now < p.pausedUntil+limit || c.w.now < p.began+limit || m.cutOff() < limit {
+		if p == nil || m.frozen || c.w.now < p.pausedUntil+limit || c.w.now < p.began+limit || m.cutOff() < limit || m.cutOff() < limit+slowDevice(p) {
 			continue
 		}
 		for _, name := range sortedServices(m) {
