@@ -83,6 +83,13 @@ func failovers(r *report, b *bench) {
 	died.most = 1.1
 	seen := r.add("failed monitor, to active again", "s", 0.05, 0)
 	r.take(b, died, r.cfg.Times, func(i int) (float64, error) {
+		if !r.cfg.Peer && i > 0 && i%4 == 0 { // after five failures in a row starts are held back
+			for _, args := range [][]string{{"resource", "cleanup"}, {"wait"}} {
+				if _, err := b.crm(b.nodes[0], args...); err != nil {
+					return 0, err
+				}
+			}
+		}
 		time.Sleep(time.Duration(i) * time.Second / time.Duration(r.cfg.Times))
 		m := b.holder()
 		began := time.Now()
