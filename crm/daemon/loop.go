@@ -94,6 +94,7 @@ type loop struct {
 	quorate     bool        // what the node said last of a leader with quorum
 	quorumSince time.Time   // and since when it says so
 	hasQuorum   atomic.Bool // quorate, for others
+	votes       atomic.Bool // this member has a vote
 
 	bystanders bystanders
 	rest       rest
@@ -259,7 +260,8 @@ func (l *loop) resize() {
 			interval = t.Interval
 		}
 	}
-	l.rest.configure(interval, !slices.Contains(members.Learners, l.n.Hello().ID), len(members.Voters), len(members.Voters)+len(members.Learners))
+	l.votes.Store(!slices.Contains(members.Learners, l.n.Hello().ID))
+	l.rest.configure(interval, l.votes.Load(), len(members.Voters), len(members.Voters)+len(members.Learners))
 }
 
 // saver writes what raft wants saved. It has a goroutine of its own, so that heartbeats go on during an fsync.

@@ -13,8 +13,10 @@ const (
 	memoryLook, memoryRest = 3 * time.Second, 15 * time.Second
 	// Bytes allocated a second, from which on a process is busy, and below which it is idle.
 	busyGarbage, idleGarbage = 4 << 20, 512 << 10
-	// busyRoom is the garbage that may come together in a busy process, unless twice of what is in use is more.
+	// busyRoom is the garbage that may come together in a busy process, unless a share of what is in use is more.
 	busyRoom = 16 << 20
+	// That share in percent. Services wait for the decisions of a voter; other processes have time for collections.
+	decidingShare, plainShare = 200, 50
 	// idleRoom is by how much an idle process may grow before it gives memory back, unless an eighth of what is in use is more.
 	idleRoom = 1536 << 10
 	// smallestHeap is what the runtime takes for a heap that is smaller ("A Guide to the Go Garbage Collector", GOGC).
@@ -37,10 +39,14 @@ func readHeap() heap {
 
 // advice says how much garbage may come together from now on, in percent of what is in use, and whether memory is to be given back.
 // before is the last look, and least what was held after memory was last given back.
-func (h heap) advice(before heap, least uint64) (percent int, release bool) {
+func (h heap) advice(before heap, least uint64, decides bool) (percent int, release bool) {
 	rate := float64(h.allocated-before.allocated) / h.at.Sub(before.at).Seconds()
 	if rate >= busyGarbage {
-		return max(200, int(100*busyRoom/max(h.live, smallestHeap))), false
+		share := plainShare
+		if decides {
+			share = decidingShare
+		}
+		return max(share, int(100*busyRoom/max(h.live, smallestHeap))), false
 	}
 	return 100, rate < idleGarbage && h.at.Sub(before.at) >= memoryLook && h.grown(least)
 }
@@ -48,8 +54,8 @@ func (h heap) advice(before heap, least uint64) (percent int, release bool) {
 func (h heap) grown(least uint64) bool { return h.held > least+max(idleRoom, h.live/8) }
 
 // tendMemory trades memory for time while this process is busy, and gives it back afterwards, until ctx ends. By itself the runtime collects a
-// small heap many times a second under load, and keeps twice of what is in use for good.
-func tendMemory(ctx context.Context) {
+// small heap many times a second under load, and keeps twice of what is in use for good. decides says whether this process may have to run the policy.
+func tendMemory(ctx context.Context, decides func() bool) {
 	collected := make(chan struct{}, 1)
 	watch := func() { runtime.AddCleanup(new(*int), func(c chan struct{}) { c <- struct{}{} }, collected) }
 	watch()
@@ -67,7 +73,7 @@ func tendMemory(ctx context.Context) {
 		case <-time.After(wait):
 		}
 		h := readHeap()
-		percent, release := h.advice(before, least)
+		percent, release := h.advice(before, least, decides())
 		if percent != set {
 			set = percent
 			debug.SetGCPercent(percent)

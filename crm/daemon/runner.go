@@ -173,7 +173,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		}
 	})
 	group.Go(func() { watchFiles(ctx, p, newWatch(p, cfg, launcher), auditLog, log.Named("files")) })
-	group.Go(func() { tendMemory(ctx) })
+	group.Go(func() { tendMemory(ctx, func() bool { return false }) })
 	if keeper != nil {
 		group.Go(func() { keeper.Run(ctx) })
 		if cfg.Watchdog.Disk != "" {
