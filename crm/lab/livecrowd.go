@@ -60,7 +60,7 @@ func (size crowdSize) measure(r *report, b *bench) {
 		ours, _, err := coreShare(c.daemons.processes(m.name), 20*time.Second)
 		return ours, err
 	}
-	time.Sleep(10 * time.Second) // until what follows from the starts has ended
+	time.Sleep(20 * time.Second) // idle daemons give memory back
 	memory := func(m *machine) (float64, error) {
 		own, files, err := footprint(c.daemons.processes(m.name))
 		return own + files, err
@@ -70,6 +70,16 @@ func (size crowdSize) measure(r *report, b *bench) {
 		take("the same without mapped files (program and log)", "MB", 0, workers, func(m *machine) (float64, error) {
 			own, _, err := footprint(c.daemons.processes(m.name))
 			return own, err
+		})
+		take("the most that its node process took, while they were placed", "MB", 0, workers, func(m *machine) (most float64, err error) {
+			for _, pid := range c.daemons.processes(m.name) {
+				peak, err := megabytes(pid, "VmHWM")
+				if err != nil {
+					return 0, err
+				}
+				most = max(most, peak)
+			}
+			return most, nil
 		})
 		return
 	}
@@ -86,7 +96,7 @@ func (size crowdSize) measure(r *report, b *bench) {
 	take("one killed, to its resources active elsewhere", "s", 1.9, workers, c.lose)
 }
 
-// found makes the cluster, and waits until its resources are active. Fencing is on while the nodes join.
+// found makes the cluster, and waits until its resources are active and monitored. Fencing is on while the nodes join.
 func (c *liveCrowd) found(size crowdSize) error {
 	agent := strings.ReplaceAll(stampAgent, "$HOSTNAME", "$OCF_RESKEY_CRM_meta_on_node") // all have one host name
 	if err := errors.Join(run("ip", "link", "set", "lo", "up"), agentFiles(filepath.Join(c.dir, "agents"), filepath.Join(c.bin, "quorate-lab")), stampFiles(c.dir, agent)); err != nil {
@@ -115,11 +125,23 @@ func (c *liveCrowd) found(size crowdSize) error {
 	if err := c.active(3 * time.Minute); err != nil {
 		return err
 	}
-	local, err := c.nodes[0].local(c.ctx)
-	if err == nil {
-		c.voters = local.Voters
-	}
-	return err
+	return c.poll(c.ctx, 3*time.Minute, "the monitors to have begun", func() error {
+		local, err := c.nodes[0].local(c.ctx)
+		if err != nil {
+			return err
+		}
+		leader := slices.IndexFunc(c.nodes, func(m *machine) bool { return m.name == local.Leader })
+		if leader < 0 {
+			return errors.New("nobody leads")
+		}
+		if local, err = c.nodes[leader].local(c.ctx); err != nil {
+			return err
+		}
+		if c.voters = local.Voters; !local.Idle {
+			return errors.New("the leader has more to do")
+		}
+		return nil
+	})
 }
 
 // add starts one more daemon, which founds the cluster or joins it.
