@@ -7,9 +7,11 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/agents/subprocess"
@@ -33,58 +35,108 @@ func (c *WatchdogConfig) resetOnce(p Paths) {
 	}
 }
 
-// backstopLock is held by the backstop.
-func (p Paths) backstopLock() (*os.File, error) {
-	return os.OpenFile(p.watchdogNote()+".lock", os.O_RDWR|os.O_CREATE, 0o600)
+// backstopRestarts is how often the backstop is started again at once between two feedings. One that ends more often waits for the next.
+const backstopRestarts = 3
+
+// backstop keeps a process running that outlives this one, while the software watchdog is armed. That process has a file locked, so its end is
+// noticed also if an earlier daemon has started it.
+type backstop struct {
+	paths Paths
+
+	mu       sync.Mutex // guards what follows
+	log      hclog.Logger
+	watched  bool
+	restarts int // since the last call of ensure
 }
 
-// startBackstop starts a process that outlives this one, if the software watchdog is armed and has none.
-func startBackstop(p Paths) error {
-	if _, _, armed := p.readWatchdogNote(); !armed {
+// logTo changes the logger: the first start comes before the configuration is read.
+func (b *backstop) logTo(log hclog.Logger) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.log = log
+}
+
+// ensure starts the process if it is needed and not there.
+func (b *backstop) ensure() error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.restarts = 0
+	if b.watched || !b.needed() {
 		return nil
 	}
-	lock, err := p.backstopLock()
+	return b.start()
+}
+
+func (b *backstop) needed() bool {
+	_, _, armed := b.paths.readWatchdogNote()
+	return armed
+}
+
+// start starts the process unless there is one, and has it watched. The caller holds mu.
+func (b *backstop) start() error {
+	// A lock of flock(2) belongs to the open file: the process has it from its first moment, and the next opening waits for it.
+	open := func() (*os.File, error) {
+		return os.OpenFile(b.paths.watchdogNote()+".lock", os.O_RDWR|os.O_CREATE, 0o600)
+	}
+	lock, err := open()
 	if err == nil {
-		defer lock.Close()
-		if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) != nil {
-			return nil
+		if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
+			err = subprocess.Detach(processArgs(BackstopVerb, b.paths.Root), []string{"GOMAXPROCS=1"}, lock)
 		}
-		err = unix.Flock(int(lock.Fd()), unix.LOCK_UN)
+		lock.Close()
 	}
 	if err == nil {
-		err = subprocess.Detach(processArgs(BackstopVerb, p.Root), []string{"GOMAXPROCS=1"})
+		lock, err = open()
 	}
 	if err != nil {
 		return fmt.Errorf("start the process of the software watchdog: %w", err)
 	}
+	b.watched = true
+	go b.watch(lock)
 	return nil
 }
 
-// backed is the software watchdog. Each time it is fed, it sees to it that its backstop is there.
+// watch starts the process again as soon as it has ended: until then nothing would act if this one stood still.
+func (b *backstop) watch(lock *os.File) {
+	for errors.Is(unix.Flock(int(lock.Fd()), unix.LOCK_EX), unix.EINTR) {
+	}
+	_ = unix.Flock(int(lock.Fd()), unix.LOCK_UN) // an agent that is being started has a copy of the descriptor
+	lock.Close()
+	b.mu.Lock()
+	b.watched = false
+	b.restarts++
+	log, restart := b.log, b.restarts <= backstopRestarts && b.needed()
+	var err error
+	if restart {
+		err = b.start()
+	}
+	b.mu.Unlock() // the log may block, and feeding must not
+	if err != nil {
+		log.Error("the watchdog's own process has ended and cannot be started again", "error", err)
+	} else if restart {
+		log.Warn("the watchdog's own process has ended and was started again")
+	}
+}
+
+// backed is the software watchdog with its backstop.
 type backed struct {
 	watchdog.Device
-	paths Paths
+	backstop *backstop
 }
 
 // Feed implements watchdog.Device.
-func (b backed) Feed() error { return errors.Join(b.Device.Feed(), startBackstop(b.paths)) }
+func (b backed) Feed() error { return errors.Join(b.Device.Feed(), b.backstop.ensure()) }
 
 // RunBackstop resets the machine when the software watchdog is not fed and its own process has not done so. It returns when the watchdog is
-// disarmed, and at once when another process does this.
+// disarmed.
 func RunBackstop(o Options) error {
 	p := PathsOf(o.Root)
 	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP) // meant for the daemon, which disarms it when nothing runs any more
-	lock, err := p.backstopLock()
-	if err != nil {
-		return err
-	}
-	defer lock.Close()
+	syscall.CloseOnExec(subprocess.DetachedFile)                   // the lock must not outlive this process in the program that resets
 	launcher, err := subprocess.New(subprocess.Config{CgroupName: p.group()})
 	if err != nil {
 		return err
 	}
-	if unix.Flock(int(lock.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil {
-		watchdog.Backstop(p.readWatchdogNote, watchdog.Now, launcher.KillAll, func(n watchdog.Note) { (&WatchdogConfig{Reset: n.Reset}).resetOnce(p) })
-	}
+	watchdog.Backstop(p.readWatchdogNote, watchdog.Now, launcher.KillAll, func(n watchdog.Note) { (&WatchdogConfig{Reset: n.Reset}).resetOnce(p) })
 	return nil
 }

@@ -80,7 +80,8 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	}
 	p := PathsOf(o.Root)
 	// The one before may have been killed with the daemon, and this start may fail.
-	if err := startBackstop(p); err != nil {
+	back := &backstop{paths: p, log: hclog.Default()}
+	if err := back.ensure(); err != nil {
 		hclog.Default().Error("the watchdog stays armed", "error", err)
 	}
 	cfg, err := LoadConfig(p.ConfigFile())
@@ -135,7 +136,8 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	}
 	defer auditLog.Close()
 	records.Log = auditLog
-	keeper := cfg.Watchdog.keeper(p, launcher, log.Named("watchdog"))
+	back.logTo(log.Named("watchdog"))
+	keeper := cfg.Watchdog.keeper(p, back, launcher, log.Named("watchdog"))
 	run, err := newRunner(p, cfg, launcher, records, keeper, log)
 	if err != nil {
 		return err

@@ -69,7 +69,7 @@ func (c *WatchdogConfig) validate(name string) error {
 }
 
 // keeper makes what feeds the watchdog; nil = none is configured.
-func (c *WatchdogConfig) keeper(p Paths, launcher *subprocess.Launcher, log hclog.Logger) *watchdog.Keeper {
+func (c *WatchdogConfig) keeper(p Paths, back *backstop, launcher *subprocess.Launcher, log hclog.Logger) *watchdog.Keeper {
 	if c.Device == "" {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (c *WatchdogConfig) keeper(p Paths, launcher *subprocess.Launcher, log hclo
 		open = func() (watchdog.Device, error) {
 			dev, err := watchdog.Noted(func() watchdog.Device { return watchdog.NewSoft(c.time, launcher.EndAll, func() { c.resetOnce(p) }) },
 				p.watchdogNote(), watchdog.Note{Boot: machineBoot(), Reset: c.Reset}, c.time)
-			return backed{dev, p}, err
+			return backed{dev, back}, err
 		}
 	}
 	k := watchdog.NewKeeper(c.time, open, func(text string, err error) { log.Error(text, "error", err) })

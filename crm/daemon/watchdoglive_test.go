@@ -11,9 +11,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/fencing/disk"
+	"github.com/quorate/quorate/fencing/watchdog"
 )
 
 // A node whose process hangs is reset by its supervisor; one that stops in order is not. The reset is a program of the test.
@@ -127,21 +130,50 @@ func TestLive_SharedDisk(t *testing.T) {
 	until("the machine was not reset by a message that is older than its process", reset)
 }
 
-// backstopOf is the process that holds the lock of the backstop, by proc_locks(5); 0 = none.
-func backstopOf(m *machine) int {
-	var lock syscall.Stat_t
-	list, err := os.ReadFile("/proc/locks")
-	if err != nil || syscall.Stat(m.paths.watchdogNote()+".lock", &lock) != nil {
-		return 0
-	}
-	for line := range strings.Lines(string(list)) {
-		if f := strings.Fields(line); len(f) > 5 && strings.HasSuffix(f[5], fmt.Sprint(":", lock.Ino)) {
-			// The runner has it for a moment when it looks.
-			if args, _ := os.ReadFile("/proc/" + f[4] + "/cmdline"); strings.HasSuffix(string(args), BackstopVerb+"\x00--root\x00"+m.paths.Root+"\x00") {
-				pid, _ := strconv.Atoi(f[4])
+// The backstop is replaced without a feeding, also one that an earlier daemon has started.
+func TestBackstop_IsReplacedAtOnce(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	must(t, os.MkdirAll(m.paths.Run, 0o700))
+	nothing := func() {}
+	dev, err := watchdog.Noted(func() watchdog.Device { return watchdog.NewSoft(time.Hour, nothing, nothing) },
+		m.paths.watchdogNote(), watchdog.Note{Boot: machineBoot(), Reset: []string{"/bin/true"}}, time.Hour)
+	must(t, err)
+	next := func(after int) int {
+		t.Helper()
+		for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+			if pid := backstopOf(m); pid != after && (pid != 0) == (after >= 0) {
 				return pid
 			}
 		}
+		t.Fatalf("the backstop is %d, and was %d", backstopOf(m), after)
+		return 0
 	}
-	return 0
+	defer next(-1)
+	defer dev.Disarm()
+	must(t, (&backstop{paths: m.paths, log: hclog.NewNullLogger()}).ensure())
+	pid := next(0)
+	for range backstopRestarts {
+		must(t, syscall.Kill(pid, syscall.SIGKILL))
+		pid = next(pid)
+	}
+	// The first daemon has no restarts left.
+	must(t, (&backstop{paths: m.paths, log: hclog.NewNullLogger()}).ensure())
+	if now := backstopOf(m); now != pid {
+		t.Fatalf("the backstop is %d, want still %d", now, pid)
+	}
+	must(t, syscall.Kill(pid, syscall.SIGKILL))
+	next(pid)
+}
+
+// backstopOf is the newest process that is the backstop of the machine; 0 = none.
+func backstopOf(m *machine) (newest int) {
+	list, _ := os.ReadDir("/proc")
+	for _, e := range list {
+		if args, _ := os.ReadFile("/proc/" + e.Name() + "/cmdline"); strings.HasSuffix(string(args), BackstopVerb+"\x00--root\x00"+m.paths.Root+"\x00") {
+			pid, _ := strconv.Atoi(e.Name())
+			newest = max(newest, pid)
+		}
+	}
+	return newest
 }
