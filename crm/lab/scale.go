@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/compat/early"
 )
 
 // scaleInterval is that of the monitors in large clusters: what is measured is the cluster, not its agents.
@@ -228,8 +229,28 @@ func attributes(r *report, b *bench) {
 		})
 		fmt.Fprintf(r.cfg.Out, "%s\n%s\n", cost.row(r.cfg.Profile), tools.row(r.cfg.Profile))
 	}
+	// On real machines the tools do not take the processors of all three daemons.
+	alone := r.add("the requests of attrd_updater without its processes, 32 at a time", "1/s", 500, 0)
+	alone.floor = true
+	r.take(b, alone, r.few, func(int) (float64, error) {
+		l, err := b.writes(32, 2*time.Second, askAsTool)
+		return float64(l.count) / l.took.Seconds(), err
+	})
 	r.take(b, r.add("permanent attribute by one process of crm_attribute after the other, p50", "ms", 50, 0), r.few, func(int) (float64, error) {
 		l, err := b.writes(1, 2*time.Second, tool("crm", "crm_attribute", "--lifetime", "forever"))
 		return l.p50.Seconds() * 1000, err
 	})
+}
+
+// askAsTool changes an attribute by the code of attrd_updater, with a connection of its own, which the next collection closes.
+func askAsTool(m *machine, key, value string) error {
+	env := map[string]string{"QUORATE_ROOT": m.root}
+	asked, done := early.Update([]string{"--name", key, "--node", m.name, "--update", value}, func(name string) string { return env[name] })
+	if asked != nil {
+		asked.Close()
+	}
+	if !done {
+		return fmt.Errorf("%s did not set the attribute %s within a second", m.name, key)
+	}
+	return nil
 }
