@@ -130,11 +130,11 @@ func (c *liveCrowd) found(size crowdSize) error {
 		if err != nil {
 			return err
 		}
-		leader := slices.IndexFunc(c.nodes, func(m *machine) bool { return m.name == local.Leader })
-		if leader < 0 {
+		leader := c.node(local.Leader)
+		if leader == nil {
 			return errors.New("nobody leads")
 		}
-		if local, err = c.nodes[leader].local(c.ctx); err != nil {
+		if local, err = leader.local(c.ctx); err != nil {
 			return err
 		}
 		if c.voters = local.Voters; !local.Idle {
