@@ -23,16 +23,13 @@ func TestInstall_BesideCrmsh(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"quorated", "crm", "quorate-web", "quorate-attr"} {
+	for _, name := range []string{"quorated", "crm", "quorate-web"} {
 		write(filepath.Join(top, "bin", name), "github.com/quorate/quorate")
 	}
 	for _, name := range []string{"docs", "examples", "README.md", "LICENSE"} {
 		if err := os.Symlink(filepath.Join(repo, name), filepath.Join(top, name)); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if err := os.Symlink("quorate-attr", filepath.Join(top, "bin", "attrd_updater")); err != nil {
-		t.Fatal(err)
 	}
 	theirs := filepath.Join(dest, "usr/share/bash-completion/completions/crm")
 	own := filepath.Join(dest, "usr/share/quorate/crm.bash")
@@ -54,9 +51,6 @@ func TestInstall_BesideCrmsh(t *testing.T) {
 		}
 		if out, err := exec.Command("find", dest, "-type", "f", "-perm", "/6002").CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("after %s these are setuid, setgid or open to all: %s %v", step.verb, out, err)
-		}
-		if to, _ := os.Readlink(filepath.Join(dest, "usr/libexec/quorate/attrd_updater")); (to == "/usr/libexec/quorate/quorate-attr") != step.installed {
-			t.Errorf("after %s the attrd_updater of agents leads to %q", step.verb, to)
 		}
 		if there(own) != step.installed || there(zsh) != step.installed || there(unit) != step.installed {
 			t.Errorf("after %s: own completion for bash %v, for zsh %v, examples %v", step.verb, there(own), there(zsh), there(unit))

@@ -171,11 +171,11 @@ class Lab:
         noted = f"{disk}/usr/lib/ocf/resource.d/noted"
         for d in (tools, sbin, noted, f"{disk}/etc/quorate", f"{disk}/var/lib/quorate"):
             os.makedirs(d)
-        for f in ("crm", "quorate-attr", "quorated", "quorate-lab"):
+        for f in ("crm", "quorated", "quorate-lab"):
             shutil.copy(f"{binaries}/{f}", tools)
         for f in os.listdir(binaries):
             if os.path.islink(f"{binaries}/{f}"):
-                os.symlink(os.readlink(f"{binaries}/{f}"), f"{tools}/{f}")
+                os.symlink("crm", f"{tools}/{f}")
                 os.symlink(f"/usr/libexec/quorate/{f}", f"{sbin}/{f}")
         for f in ("crm", "quorated"):
             os.symlink(f"/usr/libexec/quorate/{f}", f"{sbin}/{f}")

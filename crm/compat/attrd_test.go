@@ -58,9 +58,9 @@ func asProcess(t *testing.T, args string) (sentEarly bool, code int, errs string
 	if !done {
 		early.Asked = asked
 		code, _, errs = runTool(t, "attrd_updater "+args)
-		early.Asked = nil
+		early.Asked = 0
 	}
-	return done || asked != nil, code, errs
+	return done || asked != 0, code, errs
 }
 
 func TestEarly_AsTheTool(t *testing.T) {
@@ -75,6 +75,7 @@ func TestEarly_AsTheTool(t *testing.T) {
 		"-n a -U 1": true, "--name a --node n1 --update value++": true, "-q -p -n ä -v -5 -d 5s": true, "-n a -B 1 -d 0": true, "-n a -B 1 -U 2 -N auto": true,
 		"-n a --update-both 1 --delay 65535 --private": true, "-n a -U value++ -N n9": true, "-n a -U " + strings.Repeat("x", 255): true,
 		"-n a -U " + strings.Repeat("x", 256): false, "-n a -U 1 -d 5ms": false, "-n a -U 1 -d 5 -d 0": false, "-n a -U 1 -d -1": false,
+		"-n a -U 1 -d 99999": true, "-n a -U 1 -d 100000": false, "-n a -U 1 -d 05": false, "-n a -U 1 -d s": false,
 		"-n a -B 1": false, "-n a -U 1 -D": false, "-n a -U": false, "-U 1": false, "-n a": false, "-n a -U 1 more": false,
 	} {
 		wantCode, _, wantErrs := runTool(t, "attrd_updater "+args)
@@ -98,7 +99,7 @@ func TestEarly_Elsewhere(t *testing.T) {
 	proposals(t)
 	for _, name := range []string{"CIB_file", "CIB_shadow", "QUORATE_HOST", "QUORATE_SOCKET"} {
 		t.Setenv(name, filepath.Join(t.TempDir(), "none"))
-		if asked, done := early.Update(words("-n a -U 1"), os.Getenv); asked != nil || done {
+		if asked, done := early.Update(words("-n a -U 1"), os.Getenv); asked != 0 || done {
 			t.Errorf("with %s the change went to the daemon of this node", name)
 		}
 		t.Setenv(name, "")

@@ -139,8 +139,9 @@ func repeatUnknown(outcome error, change func() error) error {
 
 // earlyOutcome waits for what comes of the change that package early has sent.
 func (c *cluster) earlyOutcome() error {
-	defer early.Asked.Close()
-	asked, err := net.FileConn(early.Asked)
+	file := os.NewFile(uintptr(early.Asked), "daemon")
+	defer file.Close()
+	asked, err := net.FileConn(file)
 	if err != nil {
 		return err
 	}
@@ -162,13 +163,13 @@ func changeTransient(a command.Attribute, node string) error {
 		}
 		return c.setTransient(a)
 	}
-	if early.Asked != nil {
+	if early.Asked != 0 {
 		if err = c.earlyOutcome(); !a.Adds() {
 			err = repeatUnknown(err, send)
 		}
 	}
 	// A daemon of the first release does not fill in its own node.
-	if early.Asked == nil || namedNode(node) == "" && answered(err, api.CodeRefused) {
+	if early.Asked == 0 || namedNode(node) == "" && answered(err, api.CodeRefused) {
 		err = send()
 	}
 	if err != nil && c.client != nil && c.ctx.Err() == nil {

@@ -175,7 +175,7 @@ func withBench(ctx context.Context, cfg *MeasureConfig, n int, interval string, 
 		b.sys = newPeer(c, cfg.Profile, n, interval, grouped)
 	}
 	err = errors.Join(install(filepath.Join(cfg.Bin, "crm"), filepath.Join(dir, "crm")),
-		install(filepath.Join(cfg.Bin, "quorate-attr"), filepath.Join(dir, "quorate-attr")), stampFiles(dir, stampAgent))
+		os.Symlink("crm", filepath.Join(dir, "attrd_updater")), stampFiles(dir, stampAgent))
 	for _, m := range c.nodes {
 		err = errors.Join(err, os.MkdirAll(filepath.Join(dir, "stamps", m.name), 0o755))
 	}
@@ -718,9 +718,8 @@ type load struct {
 	spent spent
 }
 
-// writes has clients at the leader write for a while: how many writes were acknowledged, the median of their times,
-// and what they cost.
-func (b *bench) writes(clients int, over time.Duration, one func(m *machine, key, value string) error) (out load, err error) {
+// load has clients work at the leader, each with its number, and says what that cost.
+func (b *bench) load(clients int, work func(leader *machine, client int) (writes int, err error)) (out load, err error) {
 	l, err := b.leader(b.ctx)
 	if err != nil {
 		return out, err
@@ -730,36 +729,42 @@ func (b *bench) writes(clients int, over time.Duration, one func(m *machine, key
 		return out, err
 	}
 	var group sync.WaitGroup
-	var mu sync.Mutex
-	var times []time.Duration
-	var failed error
+	counts, failed := make([]int, clients), make([]error, clients)
 	began := time.Now()
 	for i := range clients {
-		group.Go(func() {
-			for n := 0; time.Since(began) < over; n++ {
-				start := time.Now()
-				err := one(l, registerName(i), strconv.Itoa(n))
-				mu.Lock()
-				if err != nil {
-					failed = err
-				} else {
-					times = append(times, time.Since(start))
-				}
-				mu.Unlock()
-				if err != nil {
-					return
-				}
-			}
-		})
+		group.Go(func() { counts[i], failed[i] = work(l, i) })
 	}
 	group.Wait()
-	took := time.Since(began)
-	after, err := b.spent(l)
-	if err = errors.Join(failed, err); err != nil || len(times) == 0 {
-		return out, err
+	out.took = time.Since(began)
+	for _, n := range counts {
+		out.count += n
 	}
-	slices.Sort(times)
-	return load{count: len(times), took: took, p50: times[len(times)/2], spent: after.minus(before)}, nil
+	after, err := b.spent(l)
+	out.spent = after.minus(before)
+	return out, errors.Join(cmp.Or(failed...), err)
+}
+
+// writes has clients at the leader write for a while: how many writes were acknowledged, the median of their times,
+// and what they cost.
+func (b *bench) writes(clients int, over time.Duration, one func(m *machine, key, value string) error) (load, error) {
+	times := make([][]time.Duration, clients)
+	out, err := b.load(clients, func(l *machine, i int) (n int, err error) {
+		for began := time.Now(); time.Since(began) < over; n++ {
+			start := time.Now()
+			if err := one(l, registerName(i), strconv.Itoa(n)); err != nil {
+				return n, err
+			}
+			times[i] = append(times[i], time.Since(start))
+		}
+		return n, nil
+	})
+	if err != nil {
+		return load{}, err
+	}
+	all := slices.Concat(times...)
+	slices.Sort(all)
+	out.p50 = all[len(all)/2]
+	return out, nil
 }
 
 // apiWrite is one write through the API: a role of the document, which nothing depends on.

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api/client"
-	"github.com/quorate/quorate/crm/compat/early"
 )
 
 // scaleInterval is that of the monitors in large clusters: what is measured is the cluster, not its agents.
@@ -198,59 +197,4 @@ func (b *bench) comesBack(m *machine) (time.Duration, error) {
 		return err
 	})
 	return time.Since(start), err
-}
-
-// attributes measures the tools with which agents set node attributes.
-func attributes(r *report, b *bench) {
-	tool := func(program, name string, args ...string) func(m *machine, key, value string) error {
-		return func(m *machine, key, value string) error {
-			cmd := exec.CommandContext(b.ctx, filepath.Join(b.dir, program))
-			cmd.Args = append([]string{name, "--name", key, "--node", m.name, "--update", value}, args...)
-			cmd.Env = append(os.Environ(), "QUORATE_SOCKET="+filepath.Join(m.root, "run", "api.sock"))
-			if out, err := cmd.CombinedOutput(); err != nil {
-				return fmt.Errorf("%w: %s", err, strings.TrimSpace(string(out)))
-			}
-			return nil
-		}
-	}
-	for _, clients := range []int{16, 32} {
-		rate := r.add(fmt.Sprintf("attribute changes by a process of attrd_updater each, %d at a time", clients), "1/s", 500, 0)
-		rate.floor = true
-		cost := r.add("processor time of one of these changes: all processes", "ms", 0, 0)
-		tools := r.add("processor time of one of these changes: the tool's process", "ms", 0, 0)
-		r.take(b, rate, r.few, func(int) (float64, error) {
-			l, err := b.writes(clients, 2*time.Second, tool("quorate-attr", "attrd_updater"))
-			if err != nil {
-				return 0, err
-			}
-			cost.values = append(cost.values, l.spent.all().Seconds()*1000/float64(l.count))
-			tools.values = append(tools.values, l.spent.commands.Seconds()*1000/float64(l.count))
-			return float64(l.count) / l.took.Seconds(), nil
-		})
-		fmt.Fprintf(r.cfg.Out, "%s\n%s\n", cost.row(r.cfg.Profile), tools.row(r.cfg.Profile))
-	}
-	// On real machines the tools do not take the processors of all three daemons.
-	alone := r.add("the requests of attrd_updater without its processes, 32 at a time", "1/s", 500, 0)
-	alone.floor = true
-	r.take(b, alone, r.few, func(int) (float64, error) {
-		l, err := b.writes(32, 2*time.Second, askAsTool)
-		return float64(l.count) / l.took.Seconds(), err
-	})
-	r.take(b, r.add("permanent attribute by one process of crm_attribute after the other, p50", "ms", 50, 0), r.few, func(int) (float64, error) {
-		l, err := b.writes(1, 2*time.Second, tool("crm", "crm_attribute", "--lifetime", "forever"))
-		return l.p50.Seconds() * 1000, err
-	})
-}
-
-// askAsTool changes an attribute by the code of attrd_updater, with a connection of its own, which the next collection closes.
-func askAsTool(m *machine, key, value string) error {
-	env := map[string]string{"QUORATE_ROOT": m.root}
-	asked, done := early.Update([]string{"--name", key, "--node", m.name, "--update", value}, func(name string) string { return env[name] })
-	if asked != nil {
-		asked.Close()
-	}
-	if !done {
-		return fmt.Errorf("%s did not set the attribute %s within a second", m.name, key)
-	}
-	return nil
 }

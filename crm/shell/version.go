@@ -121,10 +121,9 @@ func toolsBeside(crm string) (missing []error) {
 	if err != nil {
 		return nil // said already
 	}
-	small, _ := os.Stat(filepath.Join(filepath.Dir(crm), "quorate-attr")) // if it is missing, no file is the same
 	for _, tool := range slices.Sorted(slices.Values(compat.Names())) {
 		name := filepath.Join(filepath.Dir(crm), tool)
-		if st, err := os.Stat(name); err != nil || !os.SameFile(self, st) && !(tool == "attrd_updater" && os.SameFile(small, st)) {
+		if st, err := os.Stat(name); err != nil || !os.SameFile(self, st) {
 			missing = append(missing, failf("not-installed", "%s is no link to crm: agents that call it fail", name))
 		}
 	}

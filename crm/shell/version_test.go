@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"encoding/pem"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -71,16 +70,5 @@ func TestVersion_Verify(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("a tool is missing", 1, "crm_node is no link to crm", "--manifest", manifest)
-	relink := func(name, to string) {
-		if err := errors.Join(os.Remove(filepath.Join(tools, name)), os.Symlink(to, filepath.Join(tools, name))); err != nil {
-			t.Fatal(err)
-		}
-	}
-	small := file("libexec/quorate/quorate-attr", []byte("small"))
-	relink("attrd_updater", small)
-	relink("crm_node", small)
-	check("another tool leads to quorate-attr", 1, "crm_node is no link to crm", "--manifest", manifest)
-	relink("crm_node", program)
-	check("all tools are there", 0, "as they were installed", "--manifest", manifest)
 	check("wrong switch", 1, "is too much", "--nonsense")
 }

@@ -20,7 +20,7 @@ typed=$(for f in crm $names; do [ "$f" = ha_logger ] || echo "$f"; done)
 # ours says whether a file was put there by an installation of Quorate.
 ours() {
     if [ -L "$1" ]; then
-        case $(readlink "$1") in crm | */libexec/quorate/crm | */libexec/quorate/quorate-attr) return 0 ;; esac
+        case $(readlink "$1") in crm | */libexec/quorate/crm) return 0 ;; esac
         return 1
     fi
     grep -qaF github.com/quorate/quorate "$1"
@@ -76,10 +76,8 @@ install_all() {
     put 0755 bin/quorated "$PREFIX/sbin/quorated"
     put 0755 bin/crm "$tools/crm"
     put 0755 bin/quorate-web "$tools/quorate-web"
-    put 0755 bin/quorate-attr "$tools/quorate-attr"
     # Whole paths: the tool that makes the packages takes a link to a name beside it for a folder.
-    for name in $names; do link "$tools/$(readlink "bin/$name")" "$tools/$name"; done
-    # All of these lead to crm: the first release, when it is installed again, takes any other link for somebody else's.
+    for name in $names; do link "$tools/crm" "$tools/$name"; done
     for name in $typed; do link "$tools/crm" "$COMPAT_DIR/$name"; done
     for f in "$top"/bin/man/*; do [ -f "$f" ] && put 0644 "bin/man/$(basename "$f")" "$PREFIX/share/man/man8/$(basename "$f")"; done
     unit=$(mktemp)

@@ -1,7 +1,5 @@
 package early
 
-import "strconv"
-
 // change has the fields of a command.Attribute that usual calls set.
 type change struct {
 	node, name, value string // node "" = that of the daemon
@@ -35,14 +33,11 @@ func parse(args []string) (c change, usual bool) {
 		case "-B", "--update-both":
 			c.value, c.setDelay, valued = value, true, true
 		case "-d", "--delay":
-			if last := len(value) - 1; last > 0 && value[last] == 's' {
-				value = value[:last]
-			}
-			seconds, err := strconv.ParseUint(value, 10, 16)
-			if err != nil || delayed || value != strconv.FormatUint(seconds, 10) {
+			seconds, ok := wholeSeconds(value)
+			if !ok || delayed {
 				return c, false
 			}
-			c.delayMS, delayed = uint32(seconds)*1000, true
+			c.delayMS, delayed = seconds*1000, true
 		default:
 			return c, false
 		}
@@ -50,8 +45,30 @@ func parse(args []string) (c change, usual bool) {
 	return c, valued && c.name != "" && (delayed || !c.setDelay)
 }
 
-// request is what client.SetAttribute sends; nil = a text is too long for this.
-func (c *change) request() []byte {
+// wholeSeconds reads a number of up to five digits without leading zeros, with or without "s".
+func wholeSeconds(text string) (seconds uint32, ok bool) {
+	if last := len(text) - 1; last > 0 && text[last] == 's' {
+		text = text[:last]
+	}
+	for i := range len(text) {
+		if text[i] < '0' || text[i] > '9' {
+			return 0, false
+		}
+		seconds = 10*seconds + uint32(text[i]-'0')
+	}
+	return seconds, len(text) == 1 || len(text) > 1 && len(text) <= 5 && text[0] != '0'
+}
+
+const (
+	// head comes before the body of a request. The digits of its length are filled in; leading zeros are allowed (RFC 9110, 8.6).
+	head = "POST /v1/propose?unless=same&node=own HTTP/1.1\r\nHost: quorate\r\nAccept: application/cbor\r\nContent-Type: application/cbor\r\n" +
+		"Connection: close\r\nContent-Length: 000\r\n\r\n"
+	maxText    = 0xff
+	maxRequest = len(head) + 999 // three texts, and 25 bytes around them
+)
+
+// request writes into room what client.SetAttribute sends; nil = a text is too long for this.
+func (c *change) request(room *[maxRequest]byte) []byte {
 	// Initial bytes of CBOR (RFC 8949, appendix B); numbers below 24 stand for themselves.
 	const number32, text8, list, object, no, yes = 0x1a, 0x78, 0x80, 0xa0, 0xf4, 0xf5
 	const keyKind, kindAttributes, keyAttributes = 1, 10, 19 // of a command.Entry
@@ -61,14 +78,16 @@ func (c *change) request() []byte {
 		}
 		return no
 	}
-	body := append(make([]byte, 0, 256), object+2, keyKind, kindAttributes, keyAttributes, list+1, object+6)
+	r := append(append(room[:0], head...), object+2, keyKind, kindAttributes, keyAttributes, list+1, object+6)
 	for i, text := range [...]string{c.node, c.name, c.value} {
-		if len(text) > 0xff {
+		if len(text) > maxText {
 			return nil
 		}
-		body = append(append(body, byte(1+i), text8, byte(len(text))), text...)
+		r = append(append(r, byte(1+i), text8, byte(len(text))), text...)
 	}
-	body = append(body, 5, number32, byte(c.delayMS>>24), byte(c.delayMS>>16), byte(c.delayMS>>8), byte(c.delayMS), 6, truth(c.setDelay), 8, truth(c.private))
-	return []byte("POST /v1/propose?unless=same&node=own HTTP/1.1\r\nHost: quorate\r\nAccept: application/cbor\r\nContent-Type: application/cbor\r\n" +
-		"Connection: close\r\nContent-Length: " + strconv.Itoa(len(body)) + "\r\n\r\n" + string(body))
+	r = append(r, 5, number32, byte(c.delayMS>>24), byte(c.delayMS>>16), byte(c.delayMS>>8), byte(c.delayMS), 6, truth(c.setDelay), 8, truth(c.private))
+	for at, length := len(head)-len("0\r\n\r\n"), len(r)-len(head); length > 0; at, length = at-1, length/10 {
+		r[at] = byte('0' + length%10)
+	}
+	return r
 }
