@@ -45,6 +45,8 @@ type sender interface {
 	Heartbeat(h node.Heartbeat)
 	// Renew makes new streams to a member, with new keys for the datagrams.
 	Renew(id membership.NodeID)
+	// Ping finds out whether the streams to a member are dead.
+	Ping(id membership.NodeID)
 	// Route has messages to a member take the best link.
 	Route(r node.Route)
 	// MembersChanged tells that addresses, keys or timings may be others.
@@ -322,6 +324,9 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		}
 		for _, id := range out.Renew {
 			l.net.Renew(id)
+		}
+		for _, id := range out.Lost {
+			l.net.Ping(id)
 		}
 		for _, r := range out.Routes {
 			l.net.Route(r)

@@ -31,6 +31,7 @@ func (beats) Raft(*raftpb.Message) error                                    { re
 func (beats) Snapshot(context.Context, replica.SnapshotMessage, func(bool)) {}
 func (beats) MembersChanged(*command.State)                                 {}
 func (beats) Renew(membership.NodeID)                                       {}
+func (beats) Ping(membership.NodeID)                                        {}
 func (beats) Route(node.Route)                                              {}
 func (beats) Start(agents.Request) error                                    { return nil }
 func (beats) Cancel(string) error                                           { return nil }

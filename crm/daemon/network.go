@@ -708,6 +708,9 @@ func (n *network) Renew(id membership.NodeID) {
 	}
 }
 
+// Ping finds out whether the streams to a peer are dead.
+func (n *network) Ping(id membership.NodeID) { n.stream.Ping(id) }
+
 // Route has messages to a member take the best link. What was on a dead one is sent again.
 func (n *network) Route(r node.Route) {
 	for link := range membership.LinkID(membership.MaxLinks) {

@@ -261,6 +261,9 @@ func (m *members) events() (changed bool) {
 			if e.To == membership.Lost || e.To == membership.Cut {
 				level = Warn
 			}
+			if e.To == membership.Lost {
+				m.n.out.Lost = append(m.n.out.Lost, e.Node)
+			}
 			m.n.note(level, "node is "+e.To.String(), "peer", m.names[e.Node], "was", e.From.String(), "cause", e.Cause.String())
 		case membership.NodeRestarted:
 			changed = true

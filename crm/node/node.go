@@ -87,6 +87,8 @@ type Output struct {
 	// Renew are members that a stream is open to, but heartbeats do not pass: they need new streams, and with them new keys. Only the
 	// side that dials can make them; both are told.
 	Renew []membership.NodeID
+	// Lost are members of which nothing is heard any more. Their streams may seem open for long.
+	Lost []membership.NodeID
 	// Routes are peers whose messages are to take another link.
 	Routes []Route
 
@@ -391,7 +393,7 @@ func (n *Node) Ready() Output {
 // HasReady reports whether Ready has something to give.
 func (n *Node) HasReady() bool {
 	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
-		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Routes)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
+		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
 		n.mem.core.HasReady()
 }
 

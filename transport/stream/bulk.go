@@ -178,7 +178,7 @@ func (e *Endpoint) SendBulk(ctx context.Context, node membership.NodeID, header 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(run, cancel)()
-	s, err := e.connect(ctx, spec, link, local, purposeBulk)
+	s, err := e.connect(ctx, spec, link, local, purposeBulk, nil)
 	if err != nil {
 		return fmt.Errorf("bulk transfer to node %d: %w", node, err)
 	}

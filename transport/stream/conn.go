@@ -73,6 +73,7 @@ type conn struct {
 	pongToken    uint64
 	pingToken    uint64
 	pong         chan struct{} // closed when the answer to pingToken came
+	pinged       time.Time     // when that was asked for
 	draining     bool          // takes no new messages, and ends when those that it has are written
 	peerDone     bool          // the peer writes no more (only while draining)
 	farewell     []byte        // refusal to be written before the connection ends; what comes from the peer is ignored
@@ -258,18 +259,23 @@ func (c *conn) handleControl(msg []byte) error {
 	return nil
 }
 
-// alive asks the peer's process for a sign of life.
-func (c *conn) alive(timeout time.Duration) bool {
+// ping asks the peer's process for a sign of life, unless it owes one. It returns what is closed by the answer, and when it was asked for.
+func (c *conn) ping() (answer <-chan struct{}, asked time.Time) {
+	defer c.kick()
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.pong == nil {
-		c.pong = make(chan struct{})
+		c.pong, c.pinged = make(chan struct{}), time.Now()
 		c.pingToken++
 		c.pingDue = true
 	}
-	answer := c.pong
-	c.mu.Unlock()
-	c.kick()
-	timer := time.NewTimer(timeout)
+	return c.pong, c.pinged
+}
+
+// alive reports whether the peer's process gives a sign of life within timeout of being asked.
+func (c *conn) alive(timeout time.Duration) bool {
+	answer, asked := c.ping()
+	timer := time.NewTimer(timeout - time.Since(asked))
 	defer timer.Stop()
 	select {
 	case <-answer:

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/membership"
@@ -75,7 +77,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 func (e *Endpoint) dialLoop(ctx context.Context, d *dialer, p *peer, link membership.LinkID) {
 	pause := minPause
 	for {
-		c, err := e.dial(ctx, d, p, link)
+		c, err := e.dial(ctx, d, p, link, d.knock)
 		if ctx.Err() != nil {
 			if c != nil {
 				c.fail(ErrRemoved)
@@ -90,7 +92,7 @@ func (e *Endpoint) dialLoop(ctx context.Context, d *dialer, p *peer, link member
 			if time.Since(began) > maxPause {
 				pause = minPause
 			}
-		} else {
+		} else if !errors.Is(err, context.Canceled) {
 			e.report(Report{Link: link, Remote: d.remote, Node: p.node, Err: err})
 		}
 		// Half of the pause is by chance, so that nodes which lost a peer together do not dial it together.
@@ -118,7 +120,7 @@ func (e *Endpoint) keep(ctx context.Context, d *dialer, p *peer, link membership
 			}
 			return c
 		case <-d.renew:
-			next, err := e.dial(ctx, d, p, link)
+			next, err := e.dial(ctx, d, p, link, nil)
 			if err != nil {
 				e.report(Report{Link: link, Remote: d.remote, Node: p.node, Err: fmt.Errorf("renew the connection: %w", err)})
 				continue
@@ -129,12 +131,12 @@ func (e *Endpoint) keep(ctx context.Context, d *dialer, p *peer, link membership
 }
 
 // dial makes a connection, registers it and starts to serve it.
-func (e *Endpoint) dial(ctx context.Context, d *dialer, p *peer, link membership.LinkID) (*conn, error) {
+func (e *Endpoint) dial(ctx context.Context, d *dialer, p *peer, link membership.LinkID, knock chan struct{}) (*conn, error) {
 	e.mu.Lock()
 	spec := p.spec
 	e.mu.Unlock()
 	spec.Addresses[link] = d.remote
-	s, err := e.connect(ctx, spec, link, d.local, purposeMain)
+	s, err := e.connect(ctx, spec, link, d.local, purposeMain, knock)
 	if err != nil {
 		return nil, err
 	}
@@ -157,6 +159,35 @@ func (e *Endpoint) dial(ctx context.Context, d *dialer, p *peer, link membership
 		e.finish(c)
 	}
 	return c, nil
+}
+
+// reach makes a TCP connection. It gives up when the peer knocks, and leaves the knock for the next dial: what was sent to a machine without
+// power is sent again only after a second or more (RFC 6298, 2.1). A nil knock never comes.
+func (e *Endpoint) reach(ctx context.Context, local netip.Addr, remote netip.AddrPort, knock chan struct{}) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var watch sync.WaitGroup
+	defer watch.Wait()
+	defer cancel()
+	watch.Go(func() {
+		if !sleep(ctx, minPause) { // a peer that is near has answered by then
+			return
+		}
+		select {
+		case <-knock:
+			signal(knock)
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	return e.cfg.Dial(ctx, local, remote)
+}
+
+// signal leaves one signal in c, unless there is one.
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
 }
 
 // Ask has a peer say what it thinks of this node, on the first link on which it answers. It is for a node that nobody dials: the answer to one that is
@@ -183,7 +214,7 @@ func (e *Endpoint) Ask(ctx context.Context, node membership.NodeID) error {
 			continue
 		}
 		var s *session
-		if s, err = e.connect(ctx, spec, membership.LinkID(i), local, purposeMain); err == nil {
+		if s, err = e.connect(ctx, spec, membership.LinkID(i), local, purposeMain, nil); err == nil {
 			s.close()
 			return nil
 		}
@@ -195,16 +226,13 @@ func (e *Endpoint) Ask(ctx context.Context, node membership.NodeID) error {
 	return err
 }
 
-// knocked ends the pause before the next dial of a peer on all links.
+// knocked has a peer dialled at once on all links.
 func (e *Endpoint) knocked(p *peer) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, d := range p.dials {
 		if d != nil {
-			select {
-			case d.knock <- struct{}{}:
-			default:
-			}
+			signal(d.knock)
 		}
 	}
 }
@@ -223,10 +251,7 @@ func (e *Endpoint) Renew(node membership.NodeID) error {
 	}
 	for _, d := range p.dials {
 		if d != nil {
-			select {
-			case d.renew <- struct{}{}:
-			default:
-			}
+			signal(d.renew)
 		}
 	}
 	return nil

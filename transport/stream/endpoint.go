@@ -477,6 +477,22 @@ func (e *Endpoint) finish(c *conn) {
 	}
 }
 
+// Ping asks a peer that seems lost for a sign of life on each connection. If none has come when a new process of it connects, that
+// need not wait for the question to time out.
+func (e *Endpoint) Ping(node membership.NodeID) {
+	e.mu.Lock()
+	var conns [membership.MaxLinks]*conn
+	if p := e.peers[node]; p != nil {
+		conns = p.conns
+	}
+	e.mu.Unlock()
+	for _, c := range conns {
+		if c != nil {
+			c.ping()
+		}
+	}
+}
+
 // displace makes sure that a peer which shows up as a new process is not still there as another one. An authenticated session
 // displaces another only if that does not answer.
 func (e *Endpoint) displace(c *conn) error {

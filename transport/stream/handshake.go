@@ -162,11 +162,11 @@ func (s *session) export() error {
 	return nil
 }
 
-// connect dials a peer and says hello. The result is ready to use.
-func (e *Endpoint) connect(ctx context.Context, p Peer, link membership.LinkID, local netip.Addr, purpose byte) (*session, error) {
+// connect dials a peer and says hello. The result is ready to use. For knock see reach.
+func (e *Endpoint) connect(ctx context.Context, p Peer, link membership.LinkID, local netip.Addr, purpose byte, knock chan struct{}) (*session, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	raw, err := e.cfg.Dial(ctx, local, p.Addresses[link])
+	raw, err := e.reach(ctx, local, p.Addresses[link], knock)
 	if err != nil {
 		return nil, err
 	}

@@ -320,6 +320,7 @@ type memNet struct {
 	listeners map[string]*memListener
 	dials     []time.Time
 	down      map[string]bool // addresses that do not answer
+	silent    bool            // where nobody listens, a dial waits until it is given up
 	port      uint16
 }
 
@@ -388,6 +389,10 @@ func (m *memNet) dial(ctx context.Context, local netip.Addr, remote netip.AddrPo
 	m.port++
 	from := memAddr(netip.AddrPortFrom(local, 40000+m.port).String())
 	m.mu.Unlock()
+	if l == nil && m.silent {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	if l == nil {
 		return nil, errors.New("connection refused")
 	}

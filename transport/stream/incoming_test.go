@@ -44,7 +44,7 @@ func TestEndpoint_RefusedIncoming(t *testing.T) {
 		{"not in the list, from a member's address", stranger, b.spec(), 0, ip("127.0.0.3"), purposeMain, RefusedNode},
 		{"bulk where none is taken", a, b.spec(), 0, ip("127.0.0.1"), purposeBulk, RefusedBusy},
 	} {
-		s, err := tc.from.connect(context.Background(), tc.to, tc.link, tc.local, tc.purpose)
+		s, err := tc.from.connect(context.Background(), tc.to, tc.link, tc.local, tc.purpose, nil)
 		if !refusedFor(tc.want, true)(err) {
 			t.Errorf("%s: connect() = %v, want %v by the peer", tc.name, err, tc.want)
 		}
@@ -57,7 +57,7 @@ func TestEndpoint_RefusedIncoming(t *testing.T) {
 	}
 	// The number of an older dial, which must not replace the present connection.
 	a.seq.Store(0)
-	if _, err := a.connect(context.Background(), b.spec(), 0, ip("127.0.0.1"), purposeMain); !refusedFor(RefusedStale, true)(err) {
+	if _, err := a.connect(context.Background(), b.spec(), 0, ip("127.0.0.1"), purposeMain, nil); !refusedFor(RefusedStale, true)(err) {
 		t.Errorf("connect() with an old number = %v, want %v by the peer", err, RefusedStale)
 	}
 	if ups, downs := b.counts(); ups != 4 || downs != 0 {

@@ -127,37 +127,41 @@ func TestDial_Pauses(t *testing.T) {
 	})
 }
 
-// A peer that starts is dialled at once, however long it was away.
+// A peer that starts is dialled at once, however long it was away, and whether its machine has refused the dials or was off.
 func TestDial_Knock(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		m, w := newMemNet(), newWorld(t)
-		a := w.newNode(1, func(n *node) { m.use(n); n.cfg.Jitter = func() float64 { return 0.999 } })
-		b := w.newNode(2, m.use)
-		a.run(memA)
-		setPeers(t, b, a)
-		p := b.spec()
-		p.Addresses[0] = netip.MustParseAddrPort(memB)
-		if err := a.SetPeers([]Peer{p}); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(time.Hour + 123*time.Millisecond)
-		began := time.Now()
-		b.run(memB)
-		a.waitUps(1)
-		if d := time.Since(began); d > minPause {
-			t.Errorf("connected after %v", d)
-		}
-		a.stop()
-		b.stop()
-	})
+	for _, off := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			m, w := newMemNet(), newWorld(t)
+			m.silent = off
+			a := w.newNode(1, func(n *node) { m.use(n); n.cfg.Jitter = func() float64 { return 0.999 } })
+			b := w.newNode(2, m.use)
+			a.run(memA)
+			setPeers(t, b, a)
+			p := b.spec()
+			p.Addresses[0] = netip.MustParseAddrPort(memB)
+			if err := a.SetPeers([]Peer{p}); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Hour + 123*time.Millisecond)
+			began := time.Now()
+			b.run(memB)
+			a.waitUps(1)
+			if d := time.Since(began); d > minPause {
+				t.Errorf("machine was off %v: connected after %v", off, d)
+			}
+			a.stop()
+			b.stop()
+		})
+	}
 }
 
 // A second process with the identity of a connected one is refused as long as the first one lives, and takes its place when it does not answer.
 func TestDisplace(t *testing.T) {
 	t.Parallel()
-	for _, alive := range []bool{true, false} {
+	for _, tc := range []struct{ alive, pinged bool }{{true, false}, {true, true}, {false, false}, {false, true}} {
 		synctest.Test(t, func(t *testing.T) {
+			alive, wait := tc.alive, livenessTimeout
 			m, w := newMemNet(), newWorld(t)
 			b := w.newNode(2, m.use)
 			a := w.newNode(1, m.use)
@@ -182,6 +186,11 @@ func TestDisplace(t *testing.T) {
 				}
 				synctest.Wait()
 			}
+			if tc.pinged { // long before the twin comes
+				b.Ping(1)
+				time.Sleep(2 * livenessTimeout)
+				wait = 0
+			}
 			// The twin has the same address. The listener of the first is in its way, so it goes without.
 			twin.Endpoint.listeners[0] = &listener{Listener: &memListener{net: m, at: "twin", accept: make(chan net.Conn), closed: make(chan struct{})}, ip: netip.MustParseAddr("10.0.0.1")}
 			ctx, cancel := context.WithCancel(context.Background())
@@ -200,8 +209,8 @@ func TestDisplace(t *testing.T) {
 				began := time.Now()
 				twin.waitUps(1)
 				b.waitUps(2)
-				if d := time.Since(began); d != livenessTimeout {
-					t.Errorf("displaced after %v, want %v", d, livenessTimeout)
+				if d := time.Since(began); d != wait {
+					t.Errorf("displaced after %v, want %v", d, wait)
 				}
 				if len(b.downs) != 1 || !errors.Is(b.downs[0].Err, ErrDisplaced) || b.ups[1].Hello.Incarnation != 99 {
 					t.Errorf("downs = %v", b.downs)
