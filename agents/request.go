@@ -94,29 +94,34 @@ func (r Request) Validate() error {
 	if n := len(r.Params) + len(r.Meta); n > MaxParameters {
 		return fmt.Errorf("%d parameters: at most %d", n, MaxParameters)
 	}
-	total := 0
-	for _, name := range slices.Sorted(maps.Keys(r.Params)) {
-		if err := validateParameter(name); err != nil {
-			return err
-		}
-		if err := ValidateValue("parameter "+name, r.Params[name]); err != nil {
-			return err
-		}
-		total += len(name) + len(r.Params[name])
+	params, err := validateAll("parameter", r.Params, validateParameter)
+	if err != nil {
+		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.Meta)) {
-		if err := ValidateName("meta-attribute", name); err != nil {
-			return err
-		}
-		if err := ValidateValue("meta-attribute "+name, r.Meta[name]); err != nil {
-			return err
-		}
-		total += len(name) + len(r.Meta[name])
+	meta, err := validateAll("meta-attribute", r.Meta, func(name string) error { return ValidateName("meta-attribute", name) })
+	if err != nil {
+		return err
 	}
-	if total > MaxValues {
+	if total := params + meta; total > MaxValues {
 		return fmt.Errorf("parameters of %d bytes together: at most %d", total, MaxValues)
 	}
 	return nil
+}
+
+// validateAll checks names and values, and returns their bytes. Of several errors it returns that of the first name in the alphabet.
+func validateAll(what string, values map[string]string, validateName func(string) error) (size int, err error) {
+	var first string
+	for name, value := range values {
+		size += len(name) + len(value)
+		bad := validateName(name)
+		if bad == nil && ValidateValue("", value) != nil {
+			bad = ValidateValue(what+" "+name, value)
+		}
+		if bad != nil && (err == nil || name < first) {
+			first, err = name, bad
+		}
+	}
+	return size, err
 }
 
 // validateID: printable ASCII without spaces, so that ids can stand in logs and records as they are.

@@ -122,7 +122,8 @@ func (c *Copies) Add(member uint16, head Head, lines []byte, now time.Time) (nex
 			break // the next series begins with the oldest record, so that the first one that differs can be found
 		}
 		text, whole := bytes.CutSuffix(line, []byte("\n"))
-		l, ok := linkOf(text)
+		var hash string
+		l, ok := linkAndHash(text, &hash)
 		switch {
 		case !ok || !whole || l.seq < end.next.seq || l.seq > head.Seq:
 			continue
@@ -134,9 +135,9 @@ func (c *Copies) Add(member uint16, head Head, lines []byte, now time.Time) (nex
 			anew(l.seq, 0)
 		}
 		if taken == nil {
-			first = l.seq
+			first, taken = l.seq, make([]byte, 0, len(lines))
 		}
-		taken, end.next = append(taken, line...), link{l.seq + 1, lineHash(text)}
+		taken, end.next = append(taken, line...), link{l.seq + 1, hash}
 	}
 	if err = errors.Join(err, c.write(end, first, taken, now)); err != nil {
 		delete(c.ends, member) // the disk knows what there is

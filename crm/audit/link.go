@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"hash"
 	"io"
 	"os"
 	"path/filepath"
@@ -20,7 +21,11 @@ type link struct {
 
 // linkOf checks a line against its own hash and finds its place, without decoding it, which would cost some thirty times as much. The
 // names in a record are sorted and quotes in texts are escaped, so the last of each of these names is the record's own.
-func linkOf(line []byte) (link, bool) {
+func linkOf(line []byte) (link, bool) { return linkAndHash(line, nil) }
+
+// linkAndHash is linkOf that also sets whole, unless that is nil, to the lineHash of the line. Most of a record comes before its hash, and
+// is gone through once for both.
+func linkAndHash(line []byte, whole *string) (link, bool) {
 	const hashKey, prevKey, seqKey, digits = `,"hash":"`, `,"prev":"`, `","seq":`, 2 * sha256.Size
 	h, p := bytes.LastIndex(line, []byte(hashKey)), bytes.LastIndex(line, []byte(prevKey))
 	end := h + len(hashKey) + digits
@@ -29,11 +34,25 @@ func linkOf(line []byte) (link, bool) {
 	}
 	sum := sha256.New()
 	sum.Write(line[:h])
+	if whole != nil {
+		*whole = hashOn(sum, line, h)
+	}
 	sum.Write(line[end+1:])
 	prev, rest, _ := bytes.Cut(line[p+len(prevKey):], []byte(seqKey))
 	number, _, _ := bytes.Cut(rest, []byte(","))
 	seq, err := strconv.ParseUint(string(number), 10, 64)
 	return link{seq, string(prev)}, err == nil && seq > 0 && hex.EncodeToString(sum.Sum(nil)) == string(line[end-digits:end])
+}
+
+// hashOn is the lineHash of a line, of which sum has had so many bytes. sum stays as it is.
+func hashOn(sum hash.Hash, line []byte, had int) string {
+	if c, ok := sum.(hash.Cloner); ok { // not with GOFIPS140=v1.0.0, says package hash
+		if all, err := c.Clone(); err == nil {
+			all.Write(line[had:])
+			return hex.EncodeToString(all.Sum(nil))
+		}
+	}
+	return lineHash(line)
 }
 
 // eachLink gives f the whole records of a log from a number on, until it returns false.

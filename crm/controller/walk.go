@@ -14,14 +14,15 @@ import (
 
 // walker is one walk through the transitions under way: what begins, and what does not and why.
 type walker struct {
-	l        *Leader
-	wall     time.Time
-	dispatch command.Dispatch
-	deferred []Deferral
-	handing  map[string]int // actions of dispatch by node
-	unheard  map[string][]hearsay
-	sending  []command.Pending // see stillSending
-	all      bool              // what has the highest priority begins at any time, the rest only when no newer decision is due
+	l         *Leader
+	wall      time.Time
+	dispatch  command.Dispatch
+	deferred  []Deferral
+	handing   map[string]int // actions of dispatch by node
+	unheard   map[string][]hearsay
+	sending   []command.Pending // see stillSending
+	resources map[string]bool   // of which an action is under way; see samePending
+	all       bool              // what has the highest priority begins at any time, the rest only when no newer decision is due
 }
 
 // walk starts every action of the present transition that may start now.
@@ -186,10 +187,8 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			// Of an overtaken transition: numbered above everything that the present graph can hold.
 			pending.ID.Action = overtakenBase + int(number%1000)*100000 + a.Number
 		}
-		for i := range l.state.Pending {
-			if q := &l.state.Pending[i]; q.Same(&pending) {
-				return w.deferFor(a, *q) // the same still runs for an overtaken decision
-			}
+		if q := w.samePending(&pending); q != nil {
+			return w.deferFor(a, *q) // the same still runs for an overtaken decision
 		}
 		if at := l.storms.until(a, l.now); at != 0 {
 			return w.deferUntil(a, at, WaitsForCalm, "it has failed again and again on "+a.Node, "the pause until the next attempt is over; \"crm resource cleanup\" ends it now")
@@ -223,6 +222,26 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 	last = true
 	for walk() {
 	}
+}
+
+// samePending is the first action under way that does the same as p; nil = none does.
+func (w *walker) samePending(p *command.Pending) *command.Pending {
+	list := w.l.state.Pending
+	if w.resources == nil {
+		w.resources = make(map[string]bool, len(list))
+		for i := range list {
+			w.resources[list[i].Resource] = true
+		}
+	}
+	if p.Task != "stonith" && !w.resources[p.Resource] {
+		return nil
+	}
+	for i := range list {
+		if list[i].Same(p) {
+			return &list[i]
+		}
+	}
+	return nil
 }
 
 // release ends what a tail was kept for when nothing of it is under way any more: it is done, or waits for what others do. Then it is decided anew.
