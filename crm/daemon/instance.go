@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/executor"
@@ -94,7 +95,8 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	}
 	d.changes.d, d.changes.refused.write = d, d.note
 	d.copies, d.anomalies = newAuditCopies(d), newAnomalies(d)
-	rlog, err := raftlog.Open(p.logDir(), raftlog.Options{})
+	var snap *raftpb.Snapshot
+	rlog, err := raftlog.Open(p.logDir(), raftlog.Options{Checked: func(s *raftpb.Snapshot) { snap = s }})
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +110,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 		return nil, fmt.Errorf("the raft log is of node %d of cluster %s, but the keys are of node %d of cluster %s: one of the folders is from somewhere else",
 			ident.NodeID, ident.ClusterID, d.id.ID, d.id.Cluster)
 	}
-	state, err := storedState(rlog)
+	state, err := storedState(snap)
 	if err != nil {
 		return nil, err
 	}
@@ -208,25 +210,18 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	return d, nil
 }
 
-// storedState decodes the newest stored snapshot; nil when there is none yet.
-func storedState(log *raftlog.Log) (*command.State, error) {
-	meta, err := log.Snapshot()
-	if err != nil {
-		return nil, err
-	}
-	if meta.GetMetadata().GetIndex() == 0 {
+// storedState decodes a stored snapshot; nil when there is none yet.
+func storedState(snap *raftpb.Snapshot) (*command.State, error) {
+	if snap == nil {
 		return nil, nil
 	}
-	snap, err := log.ReadSnapshot()
-	if err != nil {
-		return nil, err
-	}
+	meta := snap.GetMetadata()
 	s, err := command.DecodeState(snap.GetData())
 	if err != nil {
-		return nil, fmt.Errorf("snapshot at index %d: %w", meta.GetMetadata().GetIndex(), err)
+		return nil, fmt.Errorf("snapshot at index %d: %w", meta.GetIndex(), err)
 	}
 	n := *s
-	n.Index, n.Term = meta.GetMetadata().GetIndex(), meta.GetMetadata().GetTerm()
+	n.Index, n.Term = meta.GetIndex(), meta.GetTerm()
 	return &n, nil
 }
 

@@ -76,6 +76,8 @@ type Options struct {
 	// CacheBytes is how much of the newest entries is kept in memory, by size of their data; 0 means
 	// DefaultCacheBytes. Less costs reads of the file when a peer lags, more costs memory.
 	CacheBytes int
+	// Checked is given the snapshot that Open has read and checked, if there is one, so that a start need not read it again.
+	Checked func(*raftpb.Snapshot)
 
 	// openFile replaces os.OpenFile for log.db; tests use it to make writes and fsyncs fail.
 	openFile func(name string, flag int, mode os.FileMode) (*os.File, error)
@@ -228,9 +230,13 @@ func open(dir string, lock *lockfile.Lock, opt Options) (l *Log, err error) {
 	}
 	keep := ""
 	if m := &l.view.snapshot; m.index > 0 {
-		if _, err := readSnapshot(dir, m); err != nil {
+		s, err := readSnapshot(dir, m)
+		if err != nil {
 			db.Close()
 			return nil, err
+		}
+		if opt.Checked != nil {
+			opt.Checked(s)
 		}
 		keep = snapshotName(m.index, m.term)
 	}

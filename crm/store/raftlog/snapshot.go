@@ -147,6 +147,9 @@ func readSnapshot(dir string, want *snapshotMark) (*raftpb.Snapshot, error) {
 	}
 	// The size is believed only as far as the file has it.
 	var data bytes.Buffer
+	if info, err := f.Stat(); err == nil {
+		data.Grow(int(min(info.Size(), int64(m.size))) + bytes.MinRead)
+	}
 	n, err := io.Copy(&data, io.LimitReader(f, int64(m.size)+1))
 	if err != nil {
 		return nil, &FatalError{Op: "read " + name, Err: err}
