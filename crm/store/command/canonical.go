@@ -279,10 +279,9 @@ func readRevisions(c *canonical, v reflect.Value) bool {
 
 // fieldReader reads one field of a struct.
 type fieldReader struct {
-	key   string // encoded
-	zero  byte   // the item that leaves the field as it is
-	index int
-	read  valueReader
+	field
+	zero byte // the item that leaves the field as it is
+	read valueReader
 }
 
 func structReader(t reflect.Type) valueReader {
@@ -303,10 +302,29 @@ func structReader(t reflect.Type) valueReader {
 	}
 }
 
-// fieldReaders lists the fields of a struct in the order of their keys. The names are those that cbor.Marshal documents: by the tag cbor, else
+func fieldReaders(t reflect.Type) (list []fieldReader) {
+	for _, f := range fieldsOf(t) {
+		ft := t.Field(f.index).Type
+		r := fieldReader{field: f, zero: simpleNull, read: readerOf(ft)}
+		if ft == reflect.TypeFor[string]() {
+			r.zero = majorText
+		}
+		list = append(list, r)
+	}
+	return list
+}
+
+// field is one of a struct.
+type field struct {
+	key      string // encoded
+	index    int
+	omission string // the options of its tag that say when it is left out
+}
+
+// fieldsOf lists the fields of a struct in the order of their keys. The names are those that cbor.Marshal documents: by the tag cbor, else
 // by the tag json, else the field's own.
-func fieldReaders(t reflect.Type) []fieldReader {
-	list := make([]fieldReader, 0, t.NumField())
+func fieldsOf(t reflect.Type) []field {
+	list := make([]field, 0, t.NumField())
 	for i := range t.NumField() {
 		f := t.Field(i)
 		tag := f.Tag.Get("cbor")
@@ -327,12 +345,8 @@ func fieldReaders(t reflect.Type) []fieldReader {
 		if err != nil {
 			return nil
 		}
-		r := fieldReader{key: string(encoded), zero: simpleNull, index: i, read: readerOf(f.Type)}
-		if f.Type == reflect.TypeFor[string]() {
-			r.zero = majorText
-		}
-		list = append(list, r)
+		list = append(list, field{string(encoded), i, strings.Trim(strings.Replace(options, "keyasint", "", 1), ",")})
 	}
-	slices.SortFunc(list, func(a, b fieldReader) int { return strings.Compare(a.key, b.key) })
+	slices.SortFunc(list, func(a, b field) int { return strings.Compare(a.key, b.key) })
 	return list
 }

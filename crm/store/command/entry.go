@@ -1,9 +1,9 @@
 package command
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/fxamacker/cbor/v2"
@@ -248,8 +248,8 @@ var (
 	decMode = mustDec()
 )
 
-func mustEnc() cbor.UserBufferEncMode {
-	m, err := cbor.CoreDetEncOptions().UserBufferEncMode()
+func mustEnc() cbor.EncMode {
+	m, err := cbor.CoreDetEncOptions().EncMode()
 	if err != nil {
 		panic(err)
 	}
@@ -272,7 +272,7 @@ func mustDec() cbor.DecMode {
 
 // Encode returns the wire form of an entry.
 func (e *Entry) Encode() ([]byte, error) {
-	data, err := encoded(e, 0)
+	data, err := encoded(e, writeEntryForm, 256)
 	if err != nil {
 		return nil, fmt.Errorf("encode log entry of kind %d: %w", e.Kind, err)
 	}
@@ -280,14 +280,10 @@ func (e *Entry) Encode() ([]byte, error) {
 }
 
 // encoded is the format version followed by a value, which is expected to take about size bytes.
-func encoded(v any, size int) ([]byte, error) {
-	var b bytes.Buffer
-	b.Grow(size)
-	b.WriteByte(entryVersion)
-	if err := encMode.MarshalToBuffer(v, &b); err != nil {
-		return nil, err
-	}
-	return b.Bytes(), nil
+func encoded(v any, write valueWriter, size int) ([]byte, error) {
+	w := writer{data: append(make([]byte, 0, size+1), entryVersion)}
+	write(&w, reflect.ValueOf(v))
+	return w.data, w.err
 }
 
 // Decode reads the wire form of an entry.
@@ -307,7 +303,7 @@ func Decode(data []byte) (*Entry, error) {
 
 // Encode returns the state as a snapshot. Equal states give equal bytes.
 func (s *State) Encode() ([]byte, error) {
-	data, err := encoded(s, s.encodedSize())
+	data, err := encoded(s, writeStateForm, s.encodedSize())
 	if err != nil {
 		return nil, fmt.Errorf("encode cluster state: %w", err)
 	}
