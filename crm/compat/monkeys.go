@@ -68,7 +68,7 @@ func (m *mon) keys() (typed <-chan byte, restore func()) {
 	fd := int(file.Fd())
 	before, err := unix.IoctlGetTermios(fd, unix.TCGETS)
 	// A process in the background, as under timeout(1), would be stopped for touching the terminal.
-	if front, _ := unix.IoctlGetInt(fd, unix.TIOCGPGRP); err != nil || front != unix.Getpgrp() {
+	if front, _ := unix.IoctlGetUint32(fd, unix.TIOCGPGRP); err != nil || int(front) != unix.Getpgrp() {
 		return nil, func() {}
 	}
 	mode := *before

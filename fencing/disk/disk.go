@@ -109,7 +109,7 @@ func Create(path string, watchdog time.Duration) error {
 	}
 	defer f.Close()
 	sector := int64(512)
-	if size, err := unix.IoctlGetInt(int(f.Fd()), unix.BLKSSZGET); err == nil {
+	if size, err := unix.IoctlGetUint32(int(f.Fd()), unix.BLKSSZGET); err == nil {
 		sector = int64(size)
 	}
 	d := &Device{file: f, sector: sector}
