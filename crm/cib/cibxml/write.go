@@ -210,7 +210,7 @@ func escape(b *bytes.Buffer, value string) {
 		if c > '>' && c < utf8.RuneSelf || c > '&' && c < '<' {
 			continue // letters and digits, most of all there is
 		}
-		var with string
+		with, size := "", 1
 		switch {
 		case c == '&':
 			with = "&amp;"
@@ -232,15 +232,16 @@ func escape(b *bytes.Buffer, value string) {
 			continue
 		default:
 			r, n := utf8.DecodeRuneInString(value[i:])
-			if r != utf8.RuneError || n > 1 {
+			if (r != utf8.RuneError || n > 1) && r != 0xfffe && r != 0xffff {
 				i += n - 1
 				continue
 			}
-			with = "\ufffd"
+			with, size = "\ufffd", n
 		}
 		b.WriteString(value[from:i])
 		b.WriteString(with)
-		from = i + 1
+		from = i + size
+		i = from - 1
 	}
 	b.WriteString(value[from:])
 }
@@ -278,6 +279,9 @@ func (w *writer) comments(list []string) {
 		text = strings.Map(func(r rune) rune {
 			if r < ' ' && r != '\t' {
 				return ' '
+			}
+			if r == 0xfffe || r == 0xffff {
+				return utf8.RuneError
 			}
 			return r
 		}, strings.ToValidUTF8(text, "\ufffd"))
