@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -34,6 +35,11 @@ func proposals(t *testing.T) chan command.Entry {
 	got, mux := make(chan command.Entry, 8), http.NewServeMux()
 	mux.HandleFunc(api.PathLocal, func(w http.ResponseWriter, _ *http.Request) { cbor.NewEncoder(w).Encode(api.Local{Node: "n1"}) })
 	mux.HandleFunc("POST "+api.PathPropose, func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.Header.Get("Content-Type"), api.CBOR) {
+			w.WriteHeader(http.StatusBadRequest)
+			json.NewEncoder(w).Encode(api.Error{Code: api.CodeBad, Message: "it is no JSON"})
+			return
+		}
 		var e command.Entry
 		if data, _ := io.ReadAll(r.Body); cbor.Unmarshal(data, &e) != nil || r.URL.Query().Get("unless") != "same" {
 			t.Errorf("%v: %x", r.URL, data)
@@ -41,6 +47,8 @@ func proposals(t *testing.T) chan command.Entry {
 		if got <- e; e.Attributes[0].Name == "lost" && len(got) == 1 {
 			w.WriteHeader(http.StatusGatewayTimeout)
 			json.NewEncoder(w).Encode(api.Error{Code: api.CodeUnknown, Message: "may still take effect"})
+		} else if e.Attributes[0].Name == "silent" {
+			<-r.Context().Done()
 		} else if e.Attributes[0].Node != "n1" {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 			json.NewEncoder(w).Encode(api.Error{Code: api.CodeRefused, Message: "no such node"})
@@ -90,8 +98,8 @@ func TestEarly_AsTheTool(t *testing.T) {
 func TestEarly_OldDaemon(t *testing.T) {
 	got := proposals(t)
 	t.Setenv("OCF_RESKEY_CRM_meta_on_node", "")
-	if sent, code, errs := asProcess(t, "-n a -U 1"); !sent || code != 0 || len(got) != 2 {
-		t.Errorf("early %v, exit %d, %q, %d proposals; want the refused one, and one that names the node", sent, code, errs, len(got))
+	if sent, code, errs := asProcess(t, "-n a -U 1"); !sent || code != 0 || len(got) != 1 {
+		t.Errorf("early %v, exit %d, %q, %d proposals; want one that names the node, and none that each node would refuse with a warning", sent, code, errs, len(got))
 	}
 }
 
@@ -114,6 +122,25 @@ func TestAttrd_LeaderLost(t *testing.T) {
 		got := proposals(t)
 		if _, code, errs := asProcess(t, "-n lost "+args); code != want.code || len(got) != want.sent {
 			t.Errorf("%s: exit %d, %q, %d sent; want %+v", args, code, errs, len(got), want)
+		}
+	}
+}
+
+// A daemon that stands still finds the change when it goes on.
+func TestAttrd_NoAnswer(t *testing.T) {
+	proposals(t)
+	defer func(was time.Duration) { askTimeout = was }(askTimeout)
+	askTimeout = 50 * time.Millisecond
+	if code, _, errs := runTool(t, "attrd_updater -n silent -U value++"); code != exitTimeout || !strings.Contains(errs, "may still take effect") {
+		t.Errorf("exit %d, %q", code, errs)
+	}
+}
+
+func TestAttrd_OtherEncoding(t *testing.T) {
+	got := proposals(t)
+	for args, want := range map[string]string{"-n \xe4 -U 1": `the name "\xe4" is not UTF-8`, "-n a -U \xe4": `the value "\xe4" is not UTF-8`} {
+		if code, _, errs := runTool(t, "attrd_updater "+args); code != exitError || !strings.Contains(errs, want) || len(got) > 0 {
+			t.Errorf("%q: exit %d, %q, %d sent; want %q", args, code, errs, len(got), want)
 		}
 	}
 }

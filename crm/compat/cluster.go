@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
@@ -23,7 +24,7 @@ import (
 )
 
 // askTimeout bounds how long a tool waits for the daemon: agents have timeouts of their own.
-const askTimeout = 30 * time.Second
+var askTimeout = 30 * time.Second
 
 var (
 	errNeedsCluster = errors.New("this needs a running cluster, and CIB_file is set")
@@ -150,6 +151,11 @@ func (c *cluster) earlyOutcome() error {
 
 // changeTransient sets a transient attribute of the node that is named as for cluster.node, with as few requests as there can be.
 func changeTransient(a command.Attribute, node string) error {
+	for _, part := range [...][2]string{{"name", a.Name}, {"value", a.Value}, {"node", node}} {
+		if file, _ := workFile(); file == "" && !utf8.ValidString(part[1]) {
+			return fmt.Errorf("the %s %.60q is not UTF-8", part[0], part[1])
+		}
+	}
 	c, end, err := openBy(func(*cluster) error { return nil })
 	if err != nil {
 		return err
@@ -169,8 +175,11 @@ func changeTransient(a command.Attribute, node string) error {
 		}
 	}
 	// A daemon of the first release does not fill in its own node.
-	if early.Asked == 0 || namedNode(node) == "" && answered(err, api.CodeRefused) {
+	if early.Asked == 0 || namedNode(node) == "" && answered(err, api.CodeBad) {
 		err = send()
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		return coded(exitTimeout, "the daemon of this node has not answered within %v; the change may still take effect", askTimeout)
 	}
 	if err != nil && c.client != nil && c.ctx.Err() == nil {
 		if why := c.reload(a.Name, true); errors.Is(why, editor.ErrNoCluster) {

@@ -287,6 +287,14 @@ func TestAccess_EachEntry(t *testing.T) {
 	}
 }
 
+// An administrator grants what the refusal names.
+func TestAccess_RefusalOfWhoHasNoRole(t *testing.T) {
+	w := newFixture(t).ask(acl.Identity{UID: 4711}, "POST", api.PathPropose, command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{{Node: "n1", Name: "a"}}})
+	if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "node:attribute") {
+		t.Errorf("%d %s", w.Code, w.Body)
+	}
+}
+
 // Who may not read the configuration sees the status without what agents are told.
 func TestAccess_StatusWithoutParameters(t *testing.T) {
 	f := newFixture(t)

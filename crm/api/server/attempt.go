@@ -15,11 +15,20 @@ import (
 // maxAttempt bounds how much is read of a request that is refused anyway, in bytes. An order for one group fits.
 const maxAttempt = 32 << 10
 
-// attempt says what somebody tried who may look and do nothing, for his refusal and its record. It decides nothing: the request is refused
+// attempt says what somebody tried who may do nothing, for his refusal and its record. It decides nothing: the request is refused
 // already. nil = it cannot be told cheaply.
 func (s *Server) attempt(r *http.Request, p *acl.Policy, id acl.Identity) *acl.DeniedError {
-	if _, err := p.Authorize(id, acl.StatusRead, nil, nil); err != nil || r.ContentLength <= 0 || r.ContentLength > maxAttempt {
+	if r.ContentLength <= 0 || r.ContentLength > maxAttempt {
 		return nil
+	}
+	if _, err := p.Authorize(id, acl.StatusRead, nil, nil); err != nil { // he learns nothing of the state
+		var e struct {
+			Kind command.Kind `cbor:"1,keyasint"`
+		}
+		if r.URL.Path != api.PathPropose || read(r, &e) != nil || api.EntryVerbs[e.Kind] == "" {
+			return nil
+		}
+		return &acl.DeniedError{Identity: id, Verb: api.EntryVerbs[e.Kind]}
 	}
 	st, err := s.cfg.Backend.State(r.Context(), false)
 	if err != nil || st == nil || st.Document == nil {

@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/crm/acl"
@@ -43,4 +45,13 @@ func TestPropose_UnlessSame(t *testing.T) {
 		return behind, nil
 	}
 	set("the same only on a node that is behind", root, same, one, true, 1)
+}
+
+// attrd_updater writes the type so when it names no node.
+func TestRead_TypeInAnyCase(t *testing.T) {
+	r := httptest.NewRequest("POST", api.PathPropose, strings.NewReader("\xa1\x01\x0a"))
+	r.Header.Set("Content-Type", "Application/cbor")
+	if e, err := readEntry(r); err != nil || e.Kind != command.KindAttributes {
+		t.Errorf("%+v, %v", e, err)
+	}
 }

@@ -459,7 +459,7 @@ func read(r *http.Request, v any) error {
 	if strings.HasPrefix(r.URL.Path, "/v2/") {
 		return readStrictly(data, v)
 	}
-	if strings.HasPrefix(r.Header.Get("Content-Type"), api.CBOR) {
+	if strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), api.CBOR) { // RFC 9110, 8.3.1; package early relies on it
 		if err := cbor.Unmarshal(data, v); err != nil {
 			return &badRequest{err}
 		}

@@ -61,8 +61,8 @@ func wholeSeconds(text string) (seconds uint32, ok bool) {
 
 const (
 	// head comes before the body of a request. The digits of its length are filled in; leading zeros are allowed (RFC 9110, 8.6).
-	head = "POST /v1/propose?unless=same&node=own HTTP/1.1\r\nHost: quorate\r\nAccept: application/cbor\r\nContent-Type: application/cbor\r\n" +
-		"Connection: close\r\nContent-Length: 000\r\n\r\n"
+	head       = headToType + "application/cbor\r\nConnection: close\r\nContent-Length: 000\r\n\r\n"
+	headToType = "POST /v1/propose?unless=same&node=own HTTP/1.1\r\nHost: quorate\r\nAccept: application/cbor\r\nContent-Type: "
 	maxText    = 0xff
 	maxRequest = len(head) + 999 // three texts, and 25 bytes around them
 )
@@ -79,6 +79,10 @@ func (c *change) request(room *[maxRequest]byte) []byte {
 		return no
 	}
 	r := append(append(room[:0], head...), object+2, keyKind, kindAttributes, keyAttributes, list+1, object+6)
+	if c.node == "" {
+		// A daemon of the first release does not fill in its own node, and all nodes would warn of the entry. It stops at the capital.
+		r[len(headToType)] = 'A'
+	}
 	for i, text := range [...]string{c.node, c.name, c.value} {
 		if len(text) > maxText {
 			return nil
