@@ -138,6 +138,14 @@ func repeatUnknown(outcome error, change func() error) error {
 	return outcome
 }
 
+// unanswered takes the outcome of a change, and says what it means that the time has run out: a daemon that stands still finds the change when it goes on.
+func unanswered(outcome error) error {
+	if errors.Is(outcome, context.DeadlineExceeded) {
+		return coded(exitTimeout, "the daemon has not answered within %v; the change may still take effect", askTimeout)
+	}
+	return outcome
+}
+
 // earlyOutcome waits for what comes of the change that package early has sent.
 func (c *cluster) earlyOutcome() error {
 	file := os.NewFile(uintptr(early.Asked), "daemon")
@@ -146,7 +154,7 @@ func (c *cluster) earlyOutcome() error {
 	if err != nil {
 		return err
 	}
-	return c.client.Outcome(c.ctx, asked)
+	return unanswered(c.client.Outcome(c.ctx, asked))
 }
 
 // changeTransient sets a transient attribute of the node that is named as for cluster.node, with as few requests as there can be.
@@ -177,9 +185,6 @@ func changeTransient(a command.Attribute, node string) error {
 	// A daemon of the first release does not fill in its own node.
 	if early.Asked == 0 || namedNode(node) == "" && answered(err, api.CodeBad) {
 		err = send()
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return coded(exitTimeout, "the daemon of this node has not answered within %v; the change may still take effect", askTimeout)
 	}
 	if err != nil && c.client != nil && c.ctx.Err() == nil {
 		if why := c.reload(a.Name, true); errors.Is(why, editor.ErrNoCluster) {
@@ -243,7 +248,7 @@ func (c *cluster) attributeValues(name string) (values []command.AttributeValue,
 func (c *cluster) setTransient(a command.Attribute) error {
 	switch {
 	case c.client != nil:
-		set := func() error { return c.client.SetAttribute(c.ctx, a) }
+		set := func() error { return unanswered(c.client.SetAttribute(c.ctx, a)) }
 		if a.Adds() {
 			return set()
 		}
