@@ -8,13 +8,17 @@ import "unsafe"
 // is built. It calls start, and then the runtime's own entry point.
 //
 // What Go code needs of its caller is in src/cmd/compile/abi-internal.md of the toolchain, and may change with each version of Go. Hence the
-// constraint above: raise it when TestAttr in cmd passes with the next one. Until then init does the work there.
+// constraint above: for the next version raise it, and see that TestAttr in cmd passes. Until then init does the work there.
+//
+//lint:ignore U1000 the linker refers to it
 func entry()
 
 // environment is that of the process, as a list of C strings that ends with nil.
 var environment **byte
 
 // start is given the stack of a new process: the number of arguments, the arguments and nil, and the environment (System V ABI for AMD64, 3.4.1).
+//
+//lint:ignore U1000 entry calls it
 func start(stack *int) {
 	var args [16]string // a call with more is left to init
 	count := *stack
