@@ -140,6 +140,7 @@ func (t *trial) baseHolding() (base holding, err error) {
 
 // noLeaks waits until no machine holds more than base allows.
 func (t *trial) noLeaks(base holding) error {
+	base.descriptors += t.equipped
 	held := make([]holding, len(t.nodes))
 	err := t.poll(t.ctx, leakWait, "the daemons to give back what they took", func() error {
 		if err := t.look(held); err != nil {

@@ -85,6 +85,7 @@ type trial struct {
 	evidence Evidence
 	notes    []string
 	figures  []Figure
+	equipped int // descriptors that a daemon needs for what the case has given it
 }
 
 // Figure is what a run of a case has measured.

@@ -118,6 +118,7 @@ func (t *trial) setWatchdog(m *machine, settings string) error {
 
 // selfFenced gives all machines watchdogs, with more settings, and has what is configured take the place of the power switch.
 func (t *trial) selfFenced(more string, configure ...string) error {
+	t.equipped += 3 // the software watchdog's file, its lock and its process
 	for _, m := range t.nodes {
 		reset := fmt.Sprintf(`printf 'plug=%s\nsocket=%%s/power.sock\n' "$0" | "$0/agents/fence/fence_lab" >/dev/null 2>&1`, m.name)
 		if err := t.setWatchdog(m, fmt.Sprintf("device = \"software\"\ntime = %q\nreset = [\"/bin/sh\", \"-c\", %q, %q]\n%s", watchdogTime, reset, t.dir, more)); err != nil {
@@ -164,6 +165,7 @@ func (t *trial) shareDisk() error {
 		install(filepath.Join(t.bin, "crm"), filepath.Join(t.dir, "agents", "fence", command.DiskAgent))); err != nil {
 		return err
 	}
+	t.equipped++
 	return t.selfFenced(fmt.Sprintf("disk = %q\n", path), "primitive", "pill", "stonith:"+command.DiskAgent, "params", "devices="+path)
 }
 
