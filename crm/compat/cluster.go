@@ -159,16 +159,16 @@ func (c *cluster) earlyOutcome() error {
 
 // changeTransient sets a transient attribute of the node that is named as for cluster.node, with as few requests as there can be.
 func changeTransient(a command.Attribute, node string) error {
-	for _, part := range [...][2]string{{"name", a.Name}, {"value", a.Value}, {"node", node}} {
-		if file, _ := workFile(); file == "" && !utf8.ValidString(part[1]) {
-			return fmt.Errorf("the %s %.60q is not UTF-8", part[0], part[1])
-		}
-	}
 	c, end, err := openBy(func(*cluster) error { return nil })
 	if err != nil {
 		return err
 	}
 	defer end()
+	for _, part := range [...][2]string{{"name", a.Name}, {"value", a.Value}, {"node", node}} {
+		if c.client != nil && !utf8.ValidString(part[1]) {
+			return fmt.Errorf("the %s %.60q is not UTF-8", part[0], part[1])
+		}
+	}
 	send := func() (err error) {
 		if !a.Write && !a.KeepValue {
 			if a.Node, err = c.node(node); err != nil {

@@ -94,12 +94,7 @@ func (e *Endpoint) newConn(p *peer, link membership.LinkID, s *session) *conn {
 	}
 }
 
-func (c *conn) kick() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
-}
+func (c *conn) kick() { signal(c.wake) }
 
 // fail ends the connection for a reason, of which the first counts. It does not wait.
 func (c *conn) fail(err error) {
@@ -213,10 +208,7 @@ func (c *conn) readLoop() error {
 			c.inbox = append(c.inbox, clientMessage{msg, partCost})
 			c.mu.Unlock()
 			partCost = 0
-			select {
-			case c.inWake <- struct{}{}:
-			default:
-			}
+			signal(c.inWake)
 		}
 	}
 }
