@@ -8,10 +8,10 @@ DESTDIR     ?=
 COMPAT_DIR  ?= $(PREFIX)/sbin
 VERSION     ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
-LDFLAGS      = -s -w -X github.com/quorate/quorate/crm/version.Version=$(VERSION)
+LDFLAGS      = -s -w -X github.com/quorate/quorate/crm/base/version.Version=$(VERSION)
 export CGO_ENABLED = 0
 # crm has an entry point of its own where package early is built with one.
-EARLY        = github.com/quorate/quorate/crm/compat/early
+EARLY        = github.com/quorate/quorate/crm/ui/compat/early
 ENTRY        = $(shell CGO_ENABLED=0 $(GO) list -f '{{if .SFiles}}-E $(EARLY).entry{{end}}' $(EARLY))
 
 # Names under which crm answers as the tools that agents and administrators know.
@@ -81,8 +81,8 @@ fuzz: ## every fuzz target for FUZZTIME (default 10s) each
 
 sim: ## the simulation with random faults for HOURS cluster-hours (default 10) on all cores; FROM=SEED chooses the seeds
 	@mkdir -p bin
-	@$(GO) test -c -o bin/simtest ./crm/simtest
-	@cd crm/simtest && ../../bin/simtest -test.run '^TestHours$$' -test.timeout 0 -hours $(or $(HOURS),10) -from $(or $(FROM),0)
+	@$(GO) test -c -o bin/simtest ./crm/lab/simtest
+	@cd crm/lab/simtest && ../../../bin/simtest -test.run '^TestHours$$' -test.timeout 0 -hours $(or $(HOURS),10) -from $(or $(FROM),0)
 
 sim-mutants: ## eight builds with one deliberate fault each: the simulation has to find every one within two minutes
 	@sh .ci/mutants

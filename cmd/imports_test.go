@@ -53,7 +53,7 @@ func in(path string, set ...string) bool {
 
 // pure packages decide: the same input gives the same output, so they have no way to the world.
 var pure = []string{"membership", "membership/", "crm/rule", "crm/rule/", "crm/cib", "crm/cib/", "crm/policy", "crm/policy/", "crm/transition", "crm/simulate", "crm/status",
-	"crm/verify", "crm/rename", "crm/acl", "crm/store/command", "crm/store/replica", "crm/controller", "crm/attribute", "crm/alert", "crm/anomaly", "crm/node", "fencing", "agents", "agents/executor", "transport"}
+	"crm/verify", "crm/store/rename", "crm/acl", "crm/store/command", "crm/store/replica", "crm/node/controller", "crm/node/attribute", "crm/node/alert", "crm/audit/anomaly", "crm/node", "fencing", "agents", "agents/executor", "transport"}
 
 // rules say what a package must not import itself, and why.
 var rules = []struct {
@@ -65,16 +65,16 @@ var rules = []struct {
 	{pure, nil, []string{"net", "net/http", "os", "os/exec", "os/signal", "sync/atomic", "crypto/rand", "math/rand", "github.com/hashicorp/go-hclog", "log", "log/slog"},
 		"a pure package has no clock, I/O, lock, logger or chance of its own"},
 	{pure, []string{"crm/policy/generate"}, []string{"math/rand/v2"}, "a pure package has no chance of its own; the generator of documents takes a seed"},
-	{[]string{"crm/", "membership", "membership/", "fencing", "fencing/", "agents", "agents/", "transport", "transport/", "cmd/"}, []string{"agents/subprocess", "crm/lab", "crm/shell", "crm/helper"}, []string{"os/exec"},
+	{[]string{"crm/", "membership", "membership/", "fencing", "fencing/", "agents", "agents/", "transport", "transport/", "cmd/"}, []string{"agents/subprocess", "crm/lab", "crm/ui/shell", "crm/helper"}, []string{"os/exec"},
 		"programs are started by agents/subprocess, the lab, crm/helper, and the shell (editor, pager, dot, and agents that are tried without the cluster)"},
 	{[]string{"crm/rule", "crm/rule/"}, nil, []string{module + "crm/cib", module + "crm/policy"}, "rules are below the document"},
 	{[]string{"crm/cib", "crm/cib/"}, nil, []string{module + "crm/policy", module + "crm/store/command", module + "membership"}, "the document knows nothing of those who use it"},
 	{[]string{"membership", "membership/"}, nil, []string{module + "crm/cib", module + "crm/store/command"}, "membership and the document do not know each other"},
-	{[]string{"crm/", "membership", "membership/", "fencing", "agents", "agents/", "transport", "transport/", "cmd/"}, []string{"crm/store/replica", "crm/store/raftlog", "crm/store/raftlog/simdisk", "crm/node", "crm/daemon", "crm/simtest", "crm/lab"},
+	{[]string{"crm/", "membership", "membership/", "fencing", "agents", "agents/", "transport", "transport/", "cmd/"}, []string{"crm/store/replica", "crm/store/raftlog", "crm/store/raftlog/simdisk", "crm/node", "crm/daemon", "crm/lab/simtest", "crm/lab"},
 		[]string{"go.etcd.io/raft/v3", "go.etcd.io/raft/v3/raftpb"}, "raft is driven by crm/store/replica alone; the others named here carry its messages"},
-	{[]string{"transport/", "agents/", "fencing/device", "crm/store/raftlog", "crm/audit"}, []string{"agents/runner"}, []string{module + "crm/daemon", module + "crm/node", module + "crm/controller", module + "crm/shell"},
+	{[]string{"transport/", "agents/", "fencing/device", "crm/store/raftlog", "crm/audit"}, []string{"agents/runner"}, []string{module + "crm/daemon", module + "crm/node", module + "crm/node/controller", module + "crm/ui/shell"},
 		"what does I/O is wired by crm/daemon, and knows nothing of it"},
-	{[]string{"crm/"}, []string{"crm/daemon", "crm/lab", "crm/simtest"}, []string{module + "crm/daemon"}, "crm/daemon alone knows all"},
+	{[]string{"crm/"}, []string{"crm/daemon", "crm/lab", "crm/lab/simtest"}, []string{module + "crm/daemon"}, "crm/daemon alone knows all"},
 }
 
 // binaries say what a program must not be linked with, and why.
@@ -83,10 +83,10 @@ var binaries = []struct {
 	to     []string
 	why    string
 }{
-	{"cmd/crm", []string{"go.etcd.io/raft/v3", "go.etcd.io/bbolt", module + "crm/controller", module + "crm/node", module + "crm/store/replica", module + "crm/store/raftlog", module + "crm/daemon",
+	{"cmd/crm", []string{"go.etcd.io/raft/v3", "go.etcd.io/bbolt", module + "crm/node/controller", module + "crm/node", module + "crm/store/replica", module + "crm/store/raftlog", module + "crm/daemon",
 		module + "transport/datagram", module + "transport/stream", module + "agents/subprocess"}, "the client side has nothing of the daemon in it"},
 	{"cmd/crm", []string{"net/http", "crypto/tls", "crypto/x509"}, "crm starts anew for each command, and these cost a process more than what it does"},
-	{"cmd/quorated", []string{module + "crm/shell", module + "crm/compat", module + "crm/lab"}, "the daemon has nothing of the shell or the lab in it"},
+	{"cmd/quorated", []string{module + "crm/ui/shell", module + "crm/ui/compat", module + "crm/lab"}, "the daemon has nothing of the shell or the lab in it"},
 }
 
 func TestImports(t *testing.T) {

@@ -1,5 +1,5 @@
 // Package alert runs alert agents: programs that the configuration names by their path, and that are told of an event by
-// variables of their environment (crm/alert says which). They take no arguments and have no metadata.
+// variables of their environment (crm/node/alert says which). They take no arguments and have no metadata.
 //
 // They run as the user of the node process, never as root, as Pacemaker's run as hacluster: who may write the configuration must not
 // be root by it. The file and all folders above it must belong to root and be writable by nobody else, as those of other agents.

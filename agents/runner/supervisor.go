@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/agents/subprocess"
-	"github.com/quorate/quorate/crm/lockfile"
+	"github.com/quorate/quorate/crm/base/lockfile"
 )
 
 // Times of the Supervisor.

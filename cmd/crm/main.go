@@ -16,8 +16,8 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/quorate/quorate/crm/compat"
-	"github.com/quorate/quorate/crm/shell"
+	"github.com/quorate/quorate/crm/ui/compat"
+	"github.com/quorate/quorate/crm/ui/shell"
 )
 
 func main() {

@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/quorate/quorate/crm/compat"
-	"github.com/quorate/quorate/crm/shell"
-	"github.com/quorate/quorate/crm/version"
+	"github.com/quorate/quorate/crm/base/version"
+	"github.com/quorate/quorate/crm/ui/compat"
+	"github.com/quorate/quorate/crm/ui/shell"
 )
 
 // manuals writes the manual pages into a folder: crm from its tables, the tools under Pacemaker's names from their help. "make

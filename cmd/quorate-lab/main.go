@@ -14,8 +14,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/lab"
-	"github.com/quorate/quorate/crm/version"
 )
 
 func main() {

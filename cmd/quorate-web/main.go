@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/client/remote"
 	"github.com/quorate/quorate/crm/audit/forward"
-	"github.com/quorate/quorate/crm/version"
-	"github.com/quorate/quorate/crm/web"
+	"github.com/quorate/quorate/crm/base/version"
+	"github.com/quorate/quorate/crm/ui/web"
 )
 
 // daemon is the one that the switches of a command without arguments name.

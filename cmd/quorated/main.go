@@ -10,8 +10,8 @@ import (
 
 	"github.com/quorate/quorate/agents/fetch"
 	"github.com/quorate/quorate/agents/sandbox"
+	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/daemon"
-	"github.com/quorate/quorate/crm/version"
 )
 
 func main() {

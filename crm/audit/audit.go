@@ -67,7 +67,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/crm/lockfile"
+	"github.com/quorate/quorate/crm/base/lockfile"
 )
 
 // Limits and defaults.

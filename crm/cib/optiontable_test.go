@@ -12,7 +12,7 @@ import (
 )
 
 // elsewhere are folders that name properties without giving them an effect: they translate, complete, or make documents up.
-var elsewhere = []string{"cib", "policy/generate", "shell", "simtest", "lab", "compat", "verify", "status", "transition"}
+var elsewhere = []string{"cib", "policy/generate", "ui/shell", "lab", "ui/compat", "verify", "status", "transition"}
 
 // TestPropertyEffects compares what is said of who reads each cluster property with the code.
 func TestPropertyEffects(t *testing.T) {

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/alert"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/node/alert"
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/crm/version"
 )
 
 // alertPrefix begins the ids of runs of alert agents, whose results are nobody else's.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/alert"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/node/alert"
 )
 
 // An agent is told what happens, in order, while another one hangs.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/anomaly"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/audit/anomaly"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/transport/datagram"
@@ -20,7 +20,7 @@ import (
 // dropsEvery is how often the counters of dropped packets are read, and alarms that the cluster has not taken are told again.
 const dropsEvery = 5 * time.Second
 
-// anomalies feeds the rules of crm/anomaly and raises their alarms: a record in the audit log, and an attribute of this node, for which
+// anomalies feeds the rules of crm/audit/anomaly and raises their alarms: a record in the audit log, and an attribute of this node, for which
 // alert agents are called. Its methods may be called by several goroutines.
 type anomalies struct {
 	d       *instance

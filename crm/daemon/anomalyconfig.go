@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/crm/anomaly"
+	"github.com/quorate/quorate/crm/audit/anomaly"
 	"github.com/quorate/quorate/crm/cib"
 )
 

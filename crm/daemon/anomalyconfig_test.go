@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/crm/anomaly"
+	"github.com/quorate/quorate/crm/audit/anomaly"
 )
 
 func TestAnomalyConfig(t *testing.T) {

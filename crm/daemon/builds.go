@@ -9,9 +9,9 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"github.com/quorate/quorate/crm/advisory"
+	"github.com/quorate/quorate/crm/admin/advisory"
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/version"
+	"github.com/quorate/quorate/crm/base/version"
 )
 
 // buildHere says what the programs of this node are made of.

@@ -16,8 +16,8 @@ import (
 
 	"github.com/quorate/quorate/agents/fetch"
 	"github.com/quorate/quorate/agents/lsb"
-	"github.com/quorate/quorate/crm/anomaly"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/audit/anomaly"
 	"github.com/quorate/quorate/crm/cib"
 )
 

@@ -24,13 +24,13 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/runner"
-	"github.com/quorate/quorate/crm/accounts"
 	"github.com/quorate/quorate/crm/acl"
-	"github.com/quorate/quorate/crm/anomaly"
+	"github.com/quorate/quorate/crm/acl/accounts"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/audit/anomaly"
+	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/node"
-	"github.com/quorate/quorate/crm/version"
 )
 
 // ConfigError is an error that starting again would not help: the process ends for good with it.

@@ -23,10 +23,10 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
-	"github.com/quorate/quorate/crm/controller"
-	"github.com/quorate/quorate/crm/version"
+	"github.com/quorate/quorate/crm/node/controller"
 )
 
 // Bounds of what is kept of decisions.

@@ -18,7 +18,7 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib/cibxml"
-	"github.com/quorate/quorate/crm/controller"
+	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/policy"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/controller"
+	"github.com/quorate/quorate/crm/node/controller"
 )
 
 // The leader's list reaches another member, which shows it while that node leads and goes on telling it.

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/fencecheck"
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/fencecheck"
 	"github.com/quorate/quorate/crm/store/command"
 )
 

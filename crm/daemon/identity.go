@@ -19,9 +19,9 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/quorate/quorate/crm/anomaly"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/audit/anomaly"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"

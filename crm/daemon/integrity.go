@@ -18,8 +18,8 @@ import (
 	"github.com/quorate/quorate/agents/subprocess"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/audit/integrity"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/integrity"
 	"github.com/quorate/quorate/crm/store/command"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/agents/subprocess"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/audit"
-	"github.com/quorate/quorate/crm/integrity"
+	"github.com/quorate/quorate/crm/audit/integrity"
 )
 
 // TestLive_ChangedAgent changes an agent while the daemon is down. Goal: the audit log has it, and the cluster is told.

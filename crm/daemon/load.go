@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/crm/controller"
+	"github.com/quorate/quorate/crm/node/controller"
 )
 
 // loadEvery is how often the kernel works out the load average.

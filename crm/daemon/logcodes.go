@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/quorate/quorate/crm/logcode"
+	"github.com/quorate/quorate/crm/base/logcode"
 )
 
 // codedLogger ends each warning and error with the code that "crm help" explains.

@@ -30,8 +30,8 @@ import (
 	"github.com/quorate/quorate/agents/subprocess"
 	"github.com/quorate/quorate/agents/systemd"
 	"github.com/quorate/quorate/crm/audit"
-	"github.com/quorate/quorate/crm/integrity"
-	"github.com/quorate/quorate/crm/version"
+	"github.com/quorate/quorate/crm/audit/integrity"
+	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/fencing/device"
 	"github.com/quorate/quorate/fencing/watchdog"
 )

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/crm/version"
+	"github.com/quorate/quorate/crm/base/version"
 )
 
 // AllConfig says what RunAll runs. Nodes and Seed of RunConfig do not count.

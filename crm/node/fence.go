@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/base/mutant"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/mutant"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"

@@ -7,10 +7,10 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/controller"
+	"github.com/quorate/quorate/crm/node/controller"
+	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
-	"github.com/quorate/quorate/crm/timing"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/membership/link"
 	"github.com/quorate/quorate/membership/quorum"

@@ -1,6 +1,6 @@
 // Package node is one whole node of a cluster as a state machine: membership, raft replica, replicated state,
 // controller, executor and fencing, wired together. The daemon (crm/daemon) drives it with real sockets,
-// disks and processes, the simulation (crm/simtest) with simulated ones; neither decides anything itself.
+// disks and processes, the simulation (crm/lab/simtest) with simulated ones; neither decides anything itself.
 //
 // A Node has no goroutine, clock, random source or I/O. Inputs are methods that take the time; Ready gives
 // what is to be done as one Output value:
@@ -25,10 +25,10 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/executor"
-	"github.com/quorate/quorate/crm/alert"
-	"github.com/quorate/quorate/crm/attribute"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/controller"
+	"github.com/quorate/quorate/crm/node/alert"
+	"github.com/quorate/quorate/crm/node/attribute"
+	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"

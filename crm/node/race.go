@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/crm/timing"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"
 	"github.com/quorate/quorate/membership"

@@ -8,9 +8,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/attribute"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/controller"
+	"github.com/quorate/quorate/crm/node/attribute"
+	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"

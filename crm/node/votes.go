@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/crm/controller"
+	"github.com/quorate/quorate/crm/node/controller"
+	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
-	"github.com/quorate/quorate/crm/timing"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/membership/quorum"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/crm/version"
 )
 
 // The release of Pacemaker whose CIB a live cluster shows: programs ask for it, and its tools read the result.

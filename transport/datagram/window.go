@@ -1,6 +1,6 @@
 package datagram
 
-import "github.com/quorate/quorate/crm/mutant"
+import "github.com/quorate/quorate/crm/base/mutant"
 
 // windowSize is how far behind the newest counter a packet may come and still be accepted.
 const windowSize = 1024

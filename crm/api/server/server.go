@@ -22,8 +22,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/accounts"
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/acl/accounts"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"

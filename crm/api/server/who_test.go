@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/quorate/quorate/crm/accounts"
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/acl/accounts"
 )
 
 // Behind sudo the record names who had logged in.

@@ -2,7 +2,7 @@ package command
 
 import "strings"
 
-// AnomalyPrefix, and the name of a rule of crm/anomaly behind it, is the transient attribute by which a node tells that the rule has fired.
+// AnomalyPrefix, and the name of a rule of crm/audit/anomaly behind it, is the transient attribute by which a node tells that the rule has fired.
 const AnomalyPrefix = "anomaly-"
 
 // FenceTestAttribute is the transient attribute by which a leader tells what its last test of the fence devices has found wrong.

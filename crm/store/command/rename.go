@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/rename"
+	"github.com/quorate/quorate/crm/store/rename"
 )
 
 // MemberRename gives a member another name, in the configuration, too. Its ids, keys and vote stay.

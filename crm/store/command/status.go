@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/crm/base/mutant"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/mutant"
 	"github.com/quorate/quorate/crm/transition"
 )
 

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/quorate/quorate/crm/mutant"
+	"github.com/quorate/quorate/crm/base/mutant"
 	"github.com/quorate/quorate/membership"
 )
 

@@ -1,0 +1,543 @@
+package shell
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/policy/model"
+	"github.com/quorate/quorate/crm/status"
+	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/ui/compat"
+)
+
+// statusDocument returns the document with the operations under way.
+func (s *Shell) statusDocument(ctx context.Context) (doc *cib.Document, snap *editor.Snapshot, leader string, err error) {
+	doc, snap, leader, _, err = s.fetchStatus(ctx, (*editor.Live).Fetch)
+	return doc, snap, leader, err
+}
+
+// fetchStatus is statusDocument with what the node says of itself and its links; nil for a file. fetch is the method of editor.Live that
+// has all that is needed.
+func (s *Shell) fetchStatus(ctx context.Context, fetch func(b *editor.Live, ctx context.Context, stale bool) (*editor.Snapshot, error)) (doc *cib.Document, snap *editor.Snapshot, leader string, l *api.Local, err error) {
+	b, isLive := s.connect().(*editor.Live)
+	if !isLive {
+		if snap, err = s.load(ctx); err != nil {
+			return nil, nil, "", nil, err
+		}
+		return snap.Doc, snap, "", nil, nil
+	}
+	if l, err = b.Client.Local(ctx); err != nil {
+		return nil, nil, "", nil, explain(err)
+	}
+	s.statusOnly = l.StatusOnly
+	if l.Quorate {
+		leader = l.Leader
+	}
+	// Without a leader nobody knows what is newest: what this node knows is shown, and said to be that.
+	known := leader != ""
+	if known {
+		if snap, err = fetchFromLeader(ctx, b, fetch); err != nil && !noLeader(err) {
+			return nil, nil, "", nil, explain(err)
+		}
+		known = err == nil
+	}
+	if !known {
+		leader = ""
+		if l, err = b.Client.Local(ctx); err != nil { // what it knew before it waited for the leader may be old
+			return nil, nil, "", nil, explain(err)
+		}
+		if snap, err = fetch(b, ctx, true); err != nil {
+			return nil, nil, "", nil, explain(err)
+		}
+	}
+	if !known {
+		s.warn("%s", status.StaleLine(l))
+		if l.Waits != "" {
+			s.warn("%s", l.Waits)
+		}
+		for _, w := range l.Warnings {
+			s.warn("%s", w)
+		}
+	}
+	doc = command.PolicyDocument(snap.State, leader)
+	if !known {
+		status.WithoutLeader(doc, l)
+	}
+	return doc, snap, leader, l, nil
+}
+
+// errLeaderGone ends a question to the leader.
+var errLeaderGone = error(&codedError{errors.New("the leader with quorum is gone"), "no-quorum"})
+
+func noLeader(err error) bool {
+	var e *client.Error
+	return errors.Is(err, errLeaderGone) || errors.As(err, &e) && e.Reply.Code == api.CodeNoQuorum
+}
+
+// fetchFromLeader fetches the newest state. A leader that is cut off while it is asked would have the caller wait for many seconds, just when
+// somebody wants to know what is wrong: the question ends once this node knows of no leader with quorum.
+func fetchFromLeader(ctx context.Context, b *editor.Live, fetch func(b *editor.Live, ctx context.Context, stale bool) (*editor.Snapshot, error)) (*editor.Snapshot, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		look := time.NewTicker(250 * time.Millisecond)
+		defer look.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-look.C:
+			}
+			if l, err := b.Client.Local(ctx); err == nil && (!l.Quorate || l.Leader == "") {
+				cancel(errLeaderGone)
+			}
+		}
+	}()
+	snap, err := fetch(b, ctx, false)
+	if err != nil && errors.Is(context.Cause(ctx), errLeaderGone) {
+		return nil, errLeaderGone
+	}
+	return snap, err
+}
+
+// state reads a document the way the policy does.
+func state(doc *cib.Document, quorate bool) (*model.Cluster, error) {
+	return policy.State(policy.Input{Document: doc, Now: time.Now().UTC(), Quorate: quorate})
+}
+
+// clusterView is the cluster as the policy reads it from the newest status, and the name of the leader, "" for a file.
+func (s *Shell) clusterView(ctx context.Context) (*model.Cluster, string, error) {
+	doc, _, leader, err := s.statusDocument(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+	cluster, err := state(doc, leader != "")
+	return cluster, leader, err
+}
+
+// statusRequest is what crm status was asked.
+type statusRequest struct {
+	o             status.Options
+	output        string
+	watch, simple bool
+	top           bool // nodes with what runs there, as crm top
+	width         int  // of the terminal, for crm top; 0 = not known
+	fencings      bool // all of the fencing history
+}
+
+// details reports whether more is shown than the overview of a state has.
+func (r *statusRequest) details() bool {
+	return r.output == "xml" || r.o.Attributes || r.o.Operations || r.o.Tickets || r.o.Bans
+}
+
+// statusWords are the words of crm status, as crmsh has them.
+var statusWords = map[string]func(r *statusRequest){
+	"bynode":     func(r *statusRequest) { r.o.ByNode = true },
+	"inactive":   func(r *statusRequest) { r.o.ActiveOnly = false },
+	"active":     func(r *statusRequest) { r.o.ActiveOnly = true },
+	"brief":      func(r *statusRequest) { r.o.Brief = true },
+	"detail":     func(r *statusRequest) { r.o.Detail = true },
+	"attributes": func(r *statusRequest) { r.o.Attributes = true },
+	"ops":        func(r *statusRequest) { r.o.Operations = true },
+	"timing":     func(r *statusRequest) { r.o.Operations, r.o.Timing = true, true },
+	"failcounts": func(r *statusRequest) { r.o.FailCounts = true },
+	"tickets":    func(r *statusRequest) { r.o.Tickets = true },
+	"bans":       func(r *statusRequest) { r.o.Bans = true },
+	"fencing":    func(r *statusRequest) { r.fencings = true },
+	"simple":     func(r *statusRequest) { r.simple = true },
+	"xml":        func(r *statusRequest) { r.output = "xml" },
+	"json":       func(r *statusRequest) { r.output = "json" },
+	"--full":     statusFull,
+	"full":       statusFull,
+}
+
+// statusFull asks for everything.
+func statusFull(r *statusRequest) {
+	r.o.Attributes, r.o.Operations, r.o.Timing, r.o.Tickets, r.o.Bans, r.fencings = true, true, true, true, true, true
+}
+
+func readStatusRequest(c *call) (*statusRequest, error) {
+	r := &statusRequest{output: "text", o: status.Options{Pending: true, FailCounts: true, Failures: true, Degraded: true, Sparse: true}}
+	for i := 0; i < len(c.args); i++ {
+		a := c.args[i]
+		word, ok := statusWords[a]
+		switch {
+		case ok:
+			word(r)
+		case a == "--watch" || a == "-w":
+			r.watch = true
+		case a == "--output" || a == "-o":
+			if i+1 == len(c.args) {
+				return nil, c.usage("--output needs text, json or xml")
+			}
+			i++
+			r.output = c.args[i]
+		case strings.HasPrefix(a, "--output="):
+			r.output = strings.TrimPrefix(a, "--output=")
+		default:
+			names := slices.Sorted(maps.Keys(statusWords))
+			if near := cib.Nearest(a, names); near != "" {
+				return nil, c.usage("%q is not known; did you mean %q?", a, near)
+			}
+			return nil, c.usage("%q is none of %s", a, strings.Join(names, ", "))
+		}
+	}
+	if r.output != "text" && r.output != "json" && r.output != "xml" {
+		return nil, c.usage("%q is none of text, json, xml", r.output)
+	}
+	return r, nil
+}
+
+// monOptions reports whether the arguments are options of crm_mon, which people type behind "crm status", too.
+func monOptions(args []string) bool {
+	own := []string{"--watch", "-w", "--output", "-o"}
+	return slices.ContainsFunc(args, func(a string) bool {
+		name, _, _ := strings.Cut(a, "=")
+		return len(a) > 1 && a[0] == '-' && !slices.Contains(own, name) && a != "--full"
+	})
+}
+
+// cmdMon answers as crm_mon does, once.
+func (s *Shell) cmdMon(args []string) error {
+	// The tool looks for the cluster as it does on its own.
+	for name, value := range map[string]string{"QUORATE_SOCKET": s.opts.socket, "CIB_file": s.workFile()} {
+		if before, had := os.LookupEnv(name); value != "" {
+			os.Setenv(name, value)
+			defer func() {
+				if os.Unsetenv(name); had {
+					os.Setenv(name, before)
+				}
+			}()
+		}
+	}
+	tool, _ := compat.Lookup("crm_mon")
+	if code := tool(compat.IO{In: s.cfg.In, Out: s.out, Err: s.err}, append([]string{"-1"}, args...)); code != 0 {
+		return failf("program-failed", "crm_mon ended with exit code %d", code)
+	}
+	return nil
+}
+
+// workFile is the file that the commands work on; "" = the cluster.
+func (s *Shell) workFile() string {
+	if f, ok := s.connect().(*editor.File); ok {
+		return f.Path
+	}
+	return ""
+}
+
+func (s *Shell) cmdStatus(c *call) error {
+	if monOptions(c.args) {
+		return s.cmdMon(c.args)
+	}
+	r, err := readStatusRequest(c)
+	if err != nil {
+		return err
+	}
+	if !r.watch {
+		return s.showStatus(c.ctx, r)
+	}
+	return s.watch(c, r)
+}
+
+func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
+	fetch := (*editor.Live).Overview
+	if r.details() {
+		fetch = (*editor.Live).Fetch
+	}
+	errs := s.err
+	if r.top { // it says all that is wrong itself
+		s.err = io.Discard
+	}
+	doc, snap, leader, local, err := s.fetchStatus(ctx, fetch)
+	s.err = errs
+	if err != nil {
+		return err
+	}
+	if snap.State != nil {
+		status.Describe(doc, snap.State)
+		r.o.Fencing = status.FencingEvents(snap.State)
+	}
+	quorate := leader != "" || snap.State == nil && cib.IsTrue(doc.Head.HaveQuorum)
+	cluster, err := policy.Read(policy.Input{Document: doc, Now: time.Now(), Quorate: quorate})
+	if err != nil {
+		return err
+	}
+	if snap.State != nil {
+		status.FeatureSets(cluster)
+	}
+	look := &outlook{cluster: cluster, state: snap.State, local: local, quorate: quorate}
+	if r.top {
+		s.printTop(look, leader, r.width)
+		return nil
+	}
+	troubles := linkTroubles(local)
+	if snap.State != nil {
+		troubles = append(troubles, fencingTroubles(snap.State, cluster)...)
+		troubles = append(troubles, quarantineTroubles(snap.State, cluster)...)
+	}
+	if local != nil {
+		troubles = append(troubles, editor.DescribeDeferrals(local.Deferred, shownDeferrals)...)
+	}
+	switch {
+	case r.output == "json":
+		return s.statusJSON(look, snap, leader, troubles)
+	case r.output == "xml":
+		s.statusXML(cluster, snap, r)
+	case r.simple:
+		return s.statusSimple(cluster, quorate, linkTroubles(local))
+	default:
+		s.statusText(cluster, snap, leader, quorate, troubles, r)
+	}
+	return nil
+}
+
+// shownDeferrals is how many of the things that wait are shown; JSON has what the node knows of them.
+const shownDeferrals = 5
+
+// statusXML prints everything in the form of the field's crm_mon.
+func (s *Shell) statusXML(cluster *model.Cluster, snap *editor.Snapshot, r *statusRequest) {
+	if snap.State != nil {
+		for _, p := range status.OwnProperties(snap.State) {
+			cluster.Options.Properties[p.Name] = p.Value
+		}
+	}
+	o := r.o
+	o.Attributes, o.Operations, o.Timing, o.Tickets, o.Bans = true, true, true, true, true
+	w := status.Result("crm", "status", "xml")
+	o.Depth = w.Depth()
+	w.Raw(status.SummaryXML(cluster, o.Depth) + status.XML(cluster, o))
+	status.EndResult(w, 0, "OK")
+	s.printf("%s", w.String())
+}
+
+// statusSimple prints one line for a monitoring system, and fails where something needs a look.
+func (s *Shell) statusSimple(c *model.Cluster, quorate bool, links []string) error {
+	online := 0
+	var bad []string
+	for _, n := range c.Nodes {
+		switch {
+		case n.Unclean:
+			bad = append(bad, "unclean node: "+n.Name)
+		case n.Online:
+			online++
+		case !n.IsGuestKind():
+			bad = append(bad, "offline node: "+n.Name)
+		}
+	}
+	if !quorate {
+		bad = append([]string{"no quorum"}, bad...)
+	}
+	bad = append(bad, links...)
+	if len(bad) > 0 {
+		return failf("unhealthy", "CLUSTER WARN: %s", strings.Join(bad, ", "))
+	}
+	total, _, _ := status.Instances(c)
+	s.printf("CLUSTER OK: %d nodes online, %d resource instances configured\n", online, total)
+	return nil
+}
+
+func (s *Shell) statusText(cluster *model.Cluster, snap *editor.Snapshot, leader string, quorate bool, troubles []string, r *statusRequest) {
+	s.printf("Cluster Summary:\n")
+	name := cluster.Options.Properties["cluster-name"]
+	if snap.State != nil {
+		name = snap.State.ClusterName()
+	}
+	if name != "" {
+		s.printf("  * Cluster: %s\n", name)
+	}
+	q := "partition with quorum"
+	if !quorate {
+		q = "partition WITHOUT quorum"
+	}
+	version := ""
+	if snap.State != nil {
+		version = fmt.Sprintf(" (version %s)", ownProperty(snap.State, "dc-version"))
+	} else if at := slices.IndexFunc(cluster.Nodes, func(n *model.Node) bool { return n.IsDC }); at >= 0 {
+		leader = cluster.Nodes[at].Name // as the document has it
+		if v := cluster.Options.Properties["dc-version"]; v != "" {
+			version = fmt.Sprintf(" (version %s)", v)
+		}
+	}
+	s.printf("  * Current DC: %s%s - %s\n", cmp.Or(leader, "NONE"), version, q)
+	total, disabled, blocked := status.Instances(cluster)
+	s.printf("  * %d nodes configured, %d resource instances configured", len(cluster.Nodes), total)
+	if disabled > 0 {
+		s.printf(", %d disabled", disabled)
+	}
+	if blocked > 0 {
+		s.printf(", %d BLOCKED from further action due to failure", blocked)
+	}
+	s.printf("\n")
+	if !cluster.Options.FencingEnabled {
+		s.printf("  * Fencing is OFF: after a node loss, data may be used by two nodes at once\n")
+	}
+	if cluster.Options.Maintenance {
+		s.printf("  * MAINTENANCE MODE: \"crm maintenance off\" ends it\n")
+	}
+	if cluster.Options.StopAll {
+		s.printf("  * The property stop-all-resources is true: nothing is to run\n")
+	}
+	for _, t := range troubles {
+		s.printf("  * %s\n", t)
+	}
+	if cluster.Options.Maintenance {
+		s.printf("\n              *** Resource management is DISABLED ***\n  The cluster will not attempt to start, stop or recover services\n")
+	}
+	o := r.o
+	o.Fencing = nil
+	text := status.Text(cluster, o)
+	if s.colours() && !r.watch { // the whole screen is coloured then
+		text = colouredStatus(text)
+	}
+	s.printf("\n%s", text)
+	if snap.State == nil || len(snap.State.Fencing) == 0 {
+		return
+	}
+	newest := 3
+	title := "Fencing History (crm history fencing)"
+	if r.fencings {
+		newest, title = len(snap.State.Fencing), "Fencing History"
+	}
+	s.printf("\n%s:\n", title)
+	list := snap.State.Fencing
+	for i := len(list) - 1; i >= max(0, len(list)-newest); i-- {
+		s.printf("  * %s %s\n", time.UnixMilli(list[i].Ended).Format(time.DateTime), fencingText(&list[i]))
+	}
+}
+
+// ownProperty is a property that the cluster sets by itself.
+func ownProperty(st *command.State, name string) string {
+	for _, p := range status.OwnProperties(st) {
+		if p.Name == name {
+			return p.Value
+		}
+	}
+	return ""
+}
+
+// statusView is the JSON form of the status.
+type statusView struct {
+	Cluster   string         `json:"cluster,omitempty"`
+	Leader    string         `json:"leader,omitempty"`
+	Quorate   bool           `json:"quorate"`
+	Fencing   bool           `json:"fencing_enabled"`
+	Troubles  []string       `json:"troubles,omitempty"` // of links and fencing, as the text says them
+	Notices   []notice       `json:"notices,omitempty"`  // what is to be known, the most urgent first
+	Running   int            `json:"services_running"`
+	Services  int            `json:"services"`
+	Nodes     []api.Node     `json:"nodes"`
+	Resources []api.Resource `json:"resources"`
+	Failures  []api.Failure  `json:"failures,omitempty"`
+	Pending   []pendingView  `json:"pending,omitempty"`
+}
+
+type pendingView struct {
+	Node, Task, Resource string
+}
+
+func (s *Shell) statusJSON(look *outlook, snap *editor.Snapshot, leader string, troubles []string) error {
+	c := look.cluster
+	v := statusView{Leader: leader, Quorate: look.quorate, Troubles: troubles, Notices: look.notices(), Fencing: cib.IsTrue(cib.EffectiveProperty(snap.Doc, "fencing-enabled")),
+		Nodes: []api.Node{}, Resources: []api.Resource{}}
+	v.Running, v.Services = runningServices(c)
+	if snap.State != nil {
+		v.Cluster = snap.State.ClusterName()
+		for _, p := range snap.State.Pending {
+			v.Pending = append(v.Pending, pendingView{p.Node, p.Task, p.Resource})
+		}
+	}
+	for _, n := range c.Nodes {
+		v.Nodes = append(v.Nodes, status.ViewNode(n))
+	}
+	for _, r := range c.Resources {
+		v.Resources = append(v.Resources, status.ViewResource(r))
+	}
+	v.Failures = status.ViewFailures(c)
+	enc := json.NewEncoder(s.out)
+	enc.SetIndent("", "  ")
+	return enc.Encode(v)
+}
+
+func parseWait(text string) (time.Duration, error) {
+	if ms, err := cib.ParseTimeout(text); err == nil && ms > 0 {
+		return time.Duration(ms) * time.Millisecond, nil
+	}
+	return 0, failf("bad-time", "%q is no time, such as 60s", text)
+}
+
+func (s *Shell) cmdWait(c *call) error {
+	limit := waitTime
+	for i := 0; i < len(c.args); i++ {
+		value, has := strings.CutPrefix(c.args[i], "--timeout=")
+		if c.args[i] == "--timeout" && i+1 < len(c.args) {
+			i++
+			value, has = c.args[i], true
+		}
+		if !has {
+			return c.usage("%q is not known", c.args[i])
+		}
+		d, err := parseWait(value)
+		if err != nil {
+			return c.usage("%v", err)
+		}
+		limit = d
+	}
+	err := s.waitIdle(c.ctx, limit)
+	if c.json {
+		v := waitView{Idle: err == nil}
+		if err != nil {
+			v.Reason = err.Error()
+		}
+		return cmp.Or(s.printJSON(v), err)
+	}
+	return err
+}
+
+// waitLeader waits until nothing is under way and the policy wants nothing more.
+func (s *Shell) waitLeader(ctx context.Context, limit time.Duration) error {
+	cl, err := s.live()
+	if err != nil {
+		return err
+	}
+	return explain((&editor.Live{Client: cl}).WaitIdle(ctx, limit))
+}
+
+// waitFor waits until the cluster has nothing more to do with some resources.
+func (s *Shell) waitFor(ctx context.Context, resources []string) error {
+	if _, file := s.connect().(*editor.File); file {
+		return nil
+	}
+	cl, err := s.live()
+	if err != nil {
+		return err
+	}
+	return explain((&editor.Live{Client: cl}).WaitFor(ctx, waitTime, resources))
+}
+
+// waitTime is how long commands wait for the cluster when nothing else is said.
+const waitTime = 5 * time.Minute
+
+// waitIdle waits until the leader has nothing more to do. limit 0 = waitTime.
+func (s *Shell) waitIdle(ctx context.Context, limit time.Duration) error {
+	if _, file := s.connect().(*editor.File); file {
+		return nil
+	}
+	if limit <= 0 {
+		limit = waitTime
+	}
+	return s.waitLeader(ctx, limit)
+}
