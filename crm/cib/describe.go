@@ -29,7 +29,7 @@ func Describe(old *Document, changes []Change) []string {
 			}
 			out = append(out, "- "+title(c, &before))
 		case !had && m.moved(c):
-			out = append(out, m.told(c.Object.Resource)...)
+			out = append(out, m.describeMove(c.Object.Resource)...)
 		case !had:
 			out = append(out, "+ "+title(c, c.Object))
 		default:
@@ -46,7 +46,7 @@ func Describe(old *Document, changes []Change) []string {
 			}
 		}
 		if c.Object != nil && c.Object.Resource != nil {
-			eachWithin(c.Object.Resource, func(r, _ *Resource) { out = append(out, m.told(r)...) })
+			eachWithin(c.Object.Resource, func(r, _ *Resource) { out = append(out, m.describeMove(r)...) })
 		}
 	}
 	return out
@@ -89,8 +89,8 @@ func (m *moves) moved(c *Change) bool {
 	return c.Object.Resource != nil && m.was[c.ID].parent != nil
 }
 
-// told says where a resource went, and what else is new about it; nothing if it stays where it was.
-func (m *moves) told(r *Resource) (out []string) {
+// describeMove says where a resource went, and what else is new about it; nothing if it stays where it was.
+func (m *moves) describeMove(r *Resource) (out []string) {
 	was, had := m.was[r.ID]
 	now := m.now[r.ID]
 	if !had || was.in() == now.in() {

@@ -30,10 +30,10 @@ const (
 // changeLog writes the audit records of what clients change: the intent before it takes effect, and then what came of it.
 type changeLog struct {
 	d        *instance
-	together convoy // changes of the configuration share the sync of their intents, and then the saves of the log
+	together groupCommit // changes of the configuration share the sync of their intents, and then the saves of the log
 	refused  repeats
-	futile   lately[[sha256.Size]byte, struct{}] // requests that were refused: the same one again has no intent of its own
-	agents   lately[string, *agents.Metadata]
+	futile   ttlCache[[sha256.Size]byte, struct{}] // requests that were refused: the same one again has no intent of its own
+	agents   ttlCache[string, *agents.Metadata]
 }
 
 // begin records that an entry is about to be proposed, and returns the function that records the outcome. A disk that is full or hangs

@@ -69,7 +69,7 @@ type process struct {
 	client  *runner.Client
 	people  accounts.Directory
 	refused repeats
-	logins  lately[[4]string, struct{}]
+	logins  ttlCache[[4]string, struct{}]
 
 	mu     sync.Mutex // guards what follows
 	inst   *instance  // nil while the node is in no cluster
@@ -398,7 +398,7 @@ func (p *process) backend() server.Backend {
 			return b.SignOn(c, index)
 		},
 		Records: func(ctx context.Context, from uint64) ([]byte, error) { return p.client.Lines(ctx, from) },
-		Events: func(ctx context.Context, after server.Cursor) ([]server.Told, server.Cursor, error) {
+		Events: func(ctx context.Context, after server.Cursor) ([]server.EncodedEvent, server.Cursor, error) {
 			b, err := with()
 			if err != nil {
 				return nil, after, err

@@ -66,7 +66,7 @@ func TestDrill_Disk(t *testing.T) {
 func TestCable(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var c cable
+		var c linkCut
 		a, b := net.Pipe()
 		near := &wire{Conn: a, cable: &c, closed: make(chan struct{})}
 		if c.dead(0) || c.alone() {

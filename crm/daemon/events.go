@@ -18,13 +18,13 @@ const maxEvents = 4096
 // events with their order are, too: a client may go on at another node, or after a restart of this one, which applies again what
 // came after its last snapshot.
 type events struct {
-	mu      sync.Mutex       // guards what follows
-	waiting []*command.State // to be looked at
-	list    []server.Told    // what is in it is not changed, so that readers share it
-	first   uint64           // place of list[0] among all events that there were
-	from    uint64           // events of the log with an index above it are all in list
-	index   uint64           // of the newest state that was looked at
-	wake    chan struct{}    // closed and replaced when there are events
+	mu      sync.Mutex            // guards what follows
+	waiting []*command.State      // to be looked at
+	list    []server.EncodedEvent // what is in it is not changed, so that readers share it
+	first   uint64                // place of list[0] among all events that there were
+	from    uint64                // events of the log with an index above it are all in list
+	index   uint64                // of the newest state that was looked at
+	wake    chan struct{}         // closed and replaced when there are events
 
 	look   func()         // tells what is in no log and comes before what happened to nodes; nil = nothing
 	more   chan struct{}  // says that there is something in waiting
@@ -106,7 +106,7 @@ func (e *events) now(list []api.Event) {
 
 // keep puts events into the list, and drops old ones. The caller holds mu.
 func (e *events) keep(list []api.Event) {
-	e.list = append(e.list, server.Tell(list)...)
+	e.list = append(e.list, server.EncodeEvents(list)...)
 	if len(e.list) > maxEvents {
 		over := len(e.list) - maxEvents/2
 		e.from = e.list[over-1].Index
@@ -114,7 +114,7 @@ func (e *events) keep(list []api.Event) {
 			over++
 		}
 		e.first += uint64(over)
-		e.list = append(make([]server.Told, 0, maxEvents+maxEvents/8), e.list[over:]...)
+		e.list = append(make([]server.EncodedEvent, 0, maxEvents+maxEvents/8), e.list[over:]...)
 	}
 	if len(list) > 0 {
 		e.awake()
@@ -130,7 +130,7 @@ func (e *events) add(list []api.Event, index uint64) {
 
 // next returns the events behind a cursor and the cursor to go on from, waiting until there is one. Where events were dropped since,
 // the only one is a reset. An index that this node has not reached yet is waited for: the client had it from another one.
-func (e *events) next(ctx context.Context, c server.Cursor) ([]server.Told, server.Cursor, error) {
+func (e *events) next(ctx context.Context, c server.Cursor) ([]server.EncodedEvent, server.Cursor, error) {
 	for {
 		e.mu.Lock()
 		wake, index, end := e.wake, e.index, e.first+uint64(len(e.list))
@@ -139,9 +139,9 @@ func (e *events) next(ctx context.Context, c server.Cursor) ([]server.Told, serv
 		}
 		if c.Follows && c.Place < e.first || !c.Follows && c.Index < e.from {
 			e.mu.Unlock()
-			return server.Tell([]api.Event{{Index: index, Kind: api.EventReset, Text: "events were missed: read the state anew"}}), server.Cursor{Index: index, Place: end, Follows: true}, nil
+			return server.EncodeEvents([]api.Event{{Index: index, Kind: api.EventReset, Text: "events were missed: read the state anew"}}), server.Cursor{Index: index, Place: end, Follows: true}, nil
 		}
-		var out []server.Told
+		var out []server.EncodedEvent
 		if c.Follows {
 			out = e.list[c.Place-e.first : len(e.list) : len(e.list)]
 		} else {

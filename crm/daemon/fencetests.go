@@ -50,7 +50,7 @@ func (d *instance) askDevices(ctx context.Context, s *command.State) (whole bool
 			gaveWay.Store(true)
 			return fencecheck.Answer{Node: node}
 		}
-		reply, err := d.hands.run(ctx, api.RunRequest{Resource: device, Operation: operation, Node: node}, "cluster")
+		reply, err := d.manualOps.run(ctx, api.RunRequest{Resource: device, Operation: operation, Node: node}, "cluster")
 		return fencecheck.AnswerOf(node, &reply, err)
 	})
 	// A node that dies is no fault of a device.

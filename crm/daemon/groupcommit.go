@@ -13,9 +13,9 @@ const (
 	configWait    = 3 * time.Millisecond
 )
 
-// convoy has changes go on together while many come at once. They come too far apart for raft's own gathering, and each would cost every
+// groupCommit has changes go on together while many come at once. They come too far apart for raft's own gathering, and each would cost every
 // node a save. One that comes alone never waits.
-type convoy struct {
+type groupCommit struct {
 	mu       sync.Mutex // guards what follows
 	underWay int        // those that wait included
 	most     int        // that were under way at once lately
@@ -27,7 +27,7 @@ type convoy struct {
 
 // join returns when the change may go on: after longest, or when enough others wait, given the most that were under way at once. done is called when it
 // was answered.
-func (c *convoy) join(longest time.Duration, enough func(most int) int) (done func()) {
+func (c *groupCommit) join(longest time.Duration, enough func(most int) int) (done func()) {
 	c.mu.Lock()
 	if c.underWay++; c.underWay >= c.most || time.Since(c.met) >= convoyMemory {
 		c.most, c.met = c.underWay, time.Now()
@@ -57,7 +57,7 @@ func (c *convoy) join(longest time.Duration, enough func(most int) int) (done fu
 }
 
 // leave lets all go. The caller holds mu.
-func (c *convoy) leave() {
+func (c *groupCommit) leave() {
 	if c.leaves != nil {
 		c.timer.Stop()
 		close(c.leaves)
@@ -66,11 +66,11 @@ func (c *convoy) leave() {
 }
 
 // joinAttribute waits the whole time: each change is made by a process of its own, and most of those have not begun to ask yet.
-func (c *convoy) joinAttribute() (done func()) {
+func (c *groupCommit) joinAttribute() (done func()) {
 	return c.join(attributeWait, func(most int) int { return most + 1 })
 }
 
 // joinConfig waits for half of the clients, so that one half is prepared while the other is saved.
-func (c *convoy) joinConfig() (done func()) {
+func (c *groupCommit) joinConfig() (done func()) {
 	return c.join(configWait, func(most int) int { return most / 2 })
 }

@@ -9,7 +9,7 @@ import (
 
 func TestConvoy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c convoy
+		var c groupCommit
 		began := time.Now()
 		for range 10 {
 			c.joinAttribute()()
@@ -34,7 +34,7 @@ func TestConvoy(t *testing.T) {
 
 func TestConvoy_Config(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var c convoy
+		var c groupCommit
 		together := func(clients int) time.Duration {
 			began, answers := time.Now(), make(chan func())
 			for range clients {

@@ -17,32 +17,32 @@ const (
 	bystanderLot = 64
 )
 
-// bystanders lets those go first whom a transition needs. A failover is a row of entries, each of which costs the leader two messages to every
+// idleLearners lets those go first whom a transition needs. A failover is a row of entries, each of which costs the leader two messages to every
 // member, and every member a save. So while the leader has work under way, what it sends to members that neither vote nor have a part
 // in that work is kept, and goes in one lot. To raft that is a slow network: nothing is lost or changes its order. It belongs to the loop's
 // goroutine.
-type bystanders struct {
+type idleLearners struct {
 	send    func(*raftpb.Message)
-	members map[uint64]*bystander // by raft id; empty where there are few
-	named   map[string]*bystander
+	members map[uint64]*idleLearner // by raft id; empty where there are few
+	named   map[string]*idleLearner
 	busy    bool
 	due     membership.Instant // when all that is kept goes; 0 = nothing is
 }
 
-type bystander struct {
+type idleLearner struct {
 	kept     []*raftpb.Message
 	involved membership.Instant // until when nothing is kept
 }
 
 // configure takes the members without a vote. One that is not online is catching up, and waits for each message.
-func (b *bystanders) configure(s *command.State, learners []membership.RaftID) {
+func (b *idleLearners) configure(s *command.State, learners []membership.RaftID) {
 	old := b.members
-	b.members, b.named = map[uint64]*bystander{}, map[string]*bystander{}
+	b.members, b.named = map[uint64]*idleLearner{}, map[string]*idleLearner{}
 	for _, id := range learners {
 		if m := s.MemberByRaftID(uint64(id)); len(learners) >= manyBystanders && m != nil && m.Online {
 			x := old[m.RaftID]
 			if delete(old, m.RaftID); x == nil {
-				x = &bystander{}
+				x = &idleLearner{}
 			}
 			b.members[m.RaftID], b.named[m.Name] = x, x
 		}
@@ -52,7 +52,7 @@ func (b *bystanders) configure(s *command.State, learners []membership.RaftID) {
 	}
 }
 
-func (b *bystanders) flush(x *bystander) {
+func (b *idleLearners) flush(x *idleLearner) {
 	for _, m := range x.kept {
 		b.send(m)
 	}
@@ -60,7 +60,7 @@ func (b *bystanders) flush(x *bystander) {
 }
 
 // involve says that the member waits for the log; nil = it is no bystander.
-func (b *bystanders) involve(now membership.Instant, x *bystander) {
+func (b *idleLearners) involve(now membership.Instant, x *idleLearner) {
 	if x != nil {
 		x.involved = now.Add(bystanderLag)
 		b.flush(x)
@@ -68,21 +68,21 @@ func (b *bystanders) involve(now membership.Instant, x *bystander) {
 }
 
 // dispatched involves who is to carry out an action.
-func (b *bystanders) dispatched(now membership.Instant, pending []command.Pending) {
+func (b *idleLearners) dispatched(now membership.Instant, pending []command.Pending) {
 	for i := 0; len(b.named) > 0 && i < len(pending); i++ {
 		b.involve(now, b.named[pending[i].Node])
 	}
 }
 
 // received involves who asks for something, or lacks entries.
-func (b *bystanders) received(now membership.Instant, m *raftpb.Message) {
+func (b *idleLearners) received(now membership.Instant, m *raftpb.Message) {
 	if t := m.GetType(); t != raftpb.MsgAppResp && t != raftpb.MsgHeartbeatResp || m.GetReject() {
 		b.involve(now, b.members[m.GetFrom()])
 	}
 }
 
 // pass sends a message, or keeps it.
-func (b *bystanders) pass(now membership.Instant, m *raftpb.Message) {
+func (b *idleLearners) pass(now membership.Instant, m *raftpb.Message) {
 	x := b.members[m.GetTo()]
 	if x == nil {
 		b.send(m)
@@ -97,7 +97,7 @@ func (b *bystanders) pass(now membership.Instant, m *raftpb.Message) {
 }
 
 // work says whether this node leads and has work under way, and sends what is due.
-func (b *bystanders) work(now membership.Instant, busy bool) {
+func (b *idleLearners) work(now membership.Instant, busy bool) {
 	if b.busy = busy; b.due == 0 || busy && now < b.due {
 		return
 	}

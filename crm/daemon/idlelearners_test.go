@@ -19,7 +19,7 @@ func TestBystanders(t *testing.T) {
 		learners = append(learners, membership.RaftID(id))
 	}
 	var sent []uint64 // the tens are the receiver
-	b := bystanders{send: func(m *raftpb.Message) { sent = append(sent, m.GetIndex()) }}
+	b := idleLearners{send: func(m *raftpb.Message) { sent = append(sent, m.GetIndex()) }}
 	pass := func(kind raftpb.MessageType, numbers ...uint64) {
 		for _, n := range numbers {
 			b.pass(0, &raftpb.Message{Type: &kind, To: new(n / 10), Index: &n})

@@ -53,10 +53,10 @@ type instance struct {
 
 	authority *authority
 	rotated   uint64 // index of the rotation for which connections were made anew; belongs to runRounds
-	ables     *ables
+	ables     *unrunnable
 	rounds    chan struct{} // asks for a round of the authority
 
-	hands     *hands
+	manualOps *manualOps
 	deferred  *deferrals
 	alerts    *alerts
 	decisions *decisions
@@ -152,7 +152,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.loop.onStates = d.events.applied
 	d.decisions = openDecisions(p.decisionDir(), d.name, d.log)
 	d.loop.onDecision, d.loop.feed = d.record, d.feedWatchdog
-	d.ables = newAbles(d)
+	d.ables = newUnrunnable(d)
 	d.timings = newTimings(time.Now)
 	d.events.also = func(before, after *command.State, list []api.Event) {
 		d.timings.happened(before, after, list)
@@ -177,9 +177,9 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 		return nil, err
 	}
 	d.loop.net, d.loop.spared = d.net, d.net.spared
-	d.hands = newHands(d)
+	d.manualOps = newManualOps(d)
 	d.past = newPast(d)
-	d.loop.byHand = d.hands.finished
+	d.loop.byHand = d.manualOps.finished
 	d.alerts = newAlerts(d.name, uint64(incarnation), time.Now(), func(req agents.Request) error {
 		if s, err := d.loop.State(context.Background(), false); err == nil {
 			attachSecrets(&req, s, d.name)
@@ -240,7 +240,7 @@ func (d *instance) Run(ctx context.Context) error {
 	group.Go(func() { errs <- d.loop.Run(ctx) })
 	group.Go(func() { d.runRounds(ctx) })
 	group.Go(func() { d.decisions.Run(ctx) })
-	group.Go(func() { d.share(ctx) })
+	group.Go(func() { d.syncSecrets(ctx) })
 	group.Go(func() { d.copies.Run(ctx) })
 	group.Go(func() { d.anomalies.Run(ctx) })
 	group.Go(func() { d.tellFiles(ctx) })
@@ -539,7 +539,7 @@ func (d *instance) backend() server.Backend {
 			}
 			return d.alerts.test(ctx, s, r.ID)
 		},
-		Run: d.hands.run,
+		Run: d.manualOps.run,
 		Figures: func() api.Figures {
 			return api.Figures{Timings: d.timings.list(), Queues: map[string]int{"alerts": d.alerts.late(), "decisions": d.decisions.late(), "inputs": len(d.loop.in)}}
 		},

@@ -28,11 +28,11 @@ const (
 	lastWordsTail = 256 << 10 // bytes of the log that are looked at
 )
 
-// lastWordsFile has the newest records from before this start. The runner, which alone reads the audit log, writes it for the node process.
-func (p Paths) lastWordsFile() string { return filepath.Join(p.nodeDir(), "last-records") }
+// lastRecordsFile has the newest records from before this start. The runner, which alone reads the audit log, writes it for the node process.
+func (p Paths) lastRecordsFile() string { return filepath.Join(p.nodeDir(), "last-records") }
 
-// keepLastWords writes the newest records of the audit log for the node process.
-func keepLastWords(p Paths) error {
+// keepLastRecords writes the newest records of the audit log for the node process.
+func keepLastRecords(p Paths) error {
 	list, err := newestRecords(filepath.Join(p.runnerDir(), "audit"))
 	if err != nil || len(list) == 0 {
 		return err
@@ -42,10 +42,10 @@ func keepLastWords(p Paths) error {
 		return err
 	}
 	// Whatever stands there in the folder of the node process is not followed.
-	if err := os.Remove(p.lastWordsFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(p.lastRecordsFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	f, err := os.OpenFile(p.lastWordsFile(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	f, err := os.OpenFile(p.lastRecordsFile(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func newestRecords(dir string) ([]string, error) {
 
 // tellLast tells the cluster the newest records from before this start, if the node was fenced since it told of itself last. It reports whether that is settled.
 func (d *instance) tellLast(ctx context.Context) bool {
-	data, err := os.ReadFile(d.paths.lastWordsFile())
+	data, err := os.ReadFile(d.paths.lastRecordsFile())
 	if err != nil {
 		return true
 	}
@@ -119,5 +119,5 @@ func (d *instance) tellLast(ctx context.Context) bool {
 			return false
 		}
 	}
-	return os.Remove(d.paths.lastWordsFile()) == nil
+	return os.Remove(d.paths.lastRecordsFile()) == nil
 }

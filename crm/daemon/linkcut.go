@@ -10,10 +10,10 @@ import (
 	"github.com/quorate/quorate/membership"
 )
 
-// cable is what this node's links hang on. For a drill some are pulled out: heartbeats are lost both ways, and connections stand still, as with a cable that
+// linkCut is what this node's links hang on. For a drill some are pulled out: heartbeats are lost both ways, and connections stand still, as with a cable that
 // is on the floor, until the links are put back or the time is up. That time runs on this node, so it ends whatever becomes of the one who asked.
 // Its methods may be called by several goroutines.
-type cable struct {
+type linkCut struct {
 	drill atomic.Bool // some are pulled, or will be soon; else nobody takes the lock for a message
 
 	mu     sync.Mutex                       // guards what follows
@@ -25,7 +25,7 @@ type cable struct {
 }
 
 // pull takes links away soon, for a time.
-func (c *cable) pull(links map[membership.LinkID]netip.Addr, all bool, soon, limit time.Duration) {
+func (c *linkCut) pull(links map[membership.LinkID]netip.Addr, all bool, soon, limit time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mendLocked()
@@ -43,13 +43,13 @@ func (c *cable) pull(links map[membership.LinkID]netip.Addr, all bool, soon, lim
 }
 
 // mend puts all links back.
-func (c *cable) mend() {
+func (c *linkCut) mend() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mendLocked()
 }
 
-func (c *cable) mendLocked() {
+func (c *linkCut) mendLocked() {
 	if c.back != nil {
 		c.timer.Stop()
 		close(c.back)
@@ -59,7 +59,7 @@ func (c *cable) mendLocked() {
 }
 
 // dead reports whether a link is pulled.
-func (c *cable) dead(link membership.LinkID) bool {
+func (c *linkCut) dead(link membership.LinkID) bool {
 	if !c.drill.Load() {
 		return false
 	}
@@ -70,14 +70,14 @@ func (c *cable) dead(link membership.LinkID) bool {
 }
 
 // alone reports whether no link is left.
-func (c *cable) alone() bool {
+func (c *linkCut) alone() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.all
 }
 
 // drilled says until when no link is left; zero = there is one.
-func (c *cable) drilled() time.Time {
+func (c *linkCut) drilled() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.all {
@@ -87,7 +87,7 @@ func (c *cable) drilled() time.Time {
 }
 
 // wait returns when the link of an address is there, or when the connection was closed.
-func (c *cable) wait(at netip.Addr, closed <-chan struct{}) {
+func (c *linkCut) wait(at netip.Addr, closed <-chan struct{}) {
 	for c.drill.Load() {
 		c.mu.Lock()
 		back := c.back
@@ -110,13 +110,13 @@ func (c *cable) wait(at netip.Addr, closed <-chan struct{}) {
 // wire is a connection that hangs on the cable.
 type wire struct {
 	net.Conn
-	cable  *cable
+	cable  *linkCut
 	at     netip.Addr
 	once   sync.Once
 	closed chan struct{}
 }
 
-func (c *cable) wire(raw net.Conn) net.Conn {
+func (c *linkCut) wire(raw net.Conn) net.Conn {
 	at, err := netip.ParseAddrPort(raw.LocalAddr().String())
 	if err != nil {
 		return raw

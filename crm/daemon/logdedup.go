@@ -16,24 +16,24 @@ const (
 	maxEchoes = 1000
 )
 
-// echoes writes log lines. A warning or error that comes again and again is written once and then counted, so that it
+// dedupWriter writes log lines. A warning or error that comes again and again is written once and then counted, so that it
 // does not push out of the log what else there is to read.
-type echoes struct {
+type dedupWriter struct {
 	out   io.Writer
 	after func(d time.Duration, f func()) // time.AfterFunc
 
 	mu   sync.Mutex // guards what follows
-	seen map[string]*echo
+	seen map[string]*repeatedLine
 }
 
-// echo is a line that was written not long ago.
-type echo struct {
+// repeatedLine is a line that was written not long ago.
+type repeatedLine struct {
 	line  []byte // the newest one that was not written
 	count int    // of those since
 }
 
-func newEchoes(out io.Writer) *echoes {
-	return &echoes{out: out, after: func(d time.Duration, f func()) { time.AfterFunc(d, f) }, seen: map[string]*echo{}}
+func newDedupWriter(out io.Writer) *dedupWriter {
+	return &dedupWriter{out: out, after: func(d time.Duration, f func()) { time.AfterFunc(d, f) }, seen: map[string]*repeatedLine{}}
 }
 
 var (
@@ -43,7 +43,7 @@ var (
 )
 
 // Write implements io.Writer; it is called with one whole line.
-func (r *echoes) Write(line []byte) (int, error) {
+func (r *dedupWriter) Write(line []byte) (int, error) {
 	head := urgent.FindIndex(line)
 	if head == nil {
 		return r.out.Write(line)
@@ -56,14 +56,14 @@ func (r *echoes) Write(line []byte) (int, error) {
 		return len(line), nil
 	}
 	if len(r.seen) < maxEchoes {
-		r.seen[key] = &echo{}
+		r.seen[key] = &repeatedLine{}
 		r.after(echoTime, func() { r.tell(key) })
 	}
 	return r.out.Write(line)
 }
 
 // tell writes the newest of the lines that were counted, with their number. As long as more come it goes on counting.
-func (r *echoes) tell(key string) {
+func (r *dedupWriter) tell(key string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	known := r.seen[key]

@@ -13,7 +13,7 @@ func TestEchoes(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	var due []func()
-	r := newEchoes(&out)
+	r := newDedupWriter(&out)
 	r.after = func(_ time.Duration, f func()) { due = append(due, f) }
 	log := hclog.New(&hclog.LoggerOptions{Name: "node", Level: hclog.Info, Output: r, TimeFormat: "15:04:05.000"})
 	pass := func() {

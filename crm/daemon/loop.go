@@ -98,11 +98,11 @@ type loop struct {
 	hasQuorum   atomic.Bool // quorate, for others
 	votes       atomic.Bool // this member has a vote
 
-	bystanders bystanders
+	bystanders idleLearners
 	rest       rest
 	restedAt   uint64 // revision of the configuration that rest goes by
 
-	attributes convoy
+	attributes groupCommit
 	resume     resumeMark
 
 	mu    sync.Mutex // guards what follows

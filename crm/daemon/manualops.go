@@ -39,14 +39,14 @@ const (
 	maxHands = 32 // one more is not answered, and so not run
 )
 
-// hands runs operations of resources that administrators ask for, here and, over the streams, on other nodes. Whether one may be
+// manualOps runs operations of resources that administrators ask for, here and, over the streams, on other nodes. Whether one may be
 // run is decided on the node that runs it. Its result is not recorded in the history, which holds what the cluster did. Instead the
 // history of the resource on this node is forgotten before an operation that may change it: the cluster has to probe, and the probe waits
 // until the operation has ended. So nothing is ever decided on a history that is wrong, also when the resource is handed back to the
 // cluster in the middle. Should this process end meanwhile, the next one finds the run at the runner, waits for it, and probes everything.
 //
 // Its methods may be called by several goroutines.
-type hands struct {
+type manualOps struct {
 	d *instance
 	// send sends a message to a member; it may wait for room until ctx ends. spawn runs what answers one.
 	send  func(ctx context.Context, to membership.NodeID, m *handNotice) error
@@ -85,14 +85,14 @@ type handNotice struct {
 	Confirm bool            `cbor:"8,keyasint,omitempty"`
 }
 
-func newHands(d *instance) *hands {
+func newManualOps(d *instance) *manualOps {
 	// Answers to questions of an earlier process must find none of this one.
-	return &hands{d: d, send: d.net.hand, spawn: d.net.group.Go, runs: map[string]chan agents.Result{}, asked: map[uint64]question{}, served: map[served]chan struct{}{}, number: uint64(d.loop.incarnation)}
+	return &manualOps{d: d, send: d.net.hand, spawn: d.net.group.Go, runs: map[string]chan agents.Result{}, asked: map[uint64]question{}, served: map[served]chan struct{}{}, number: uint64(d.loop.incarnation)}
 }
 
 // run runs an operation on the node that the request names, and returns when it has ended. When ctx ends before the operation has
 // begun, it does not begin; one that has begun goes on.
-func (h *hands) run(ctx context.Context, r api.RunRequest, actor string) (api.RunReply, error) {
+func (h *manualOps) run(ctx context.Context, r api.RunRequest, actor string) (api.RunReply, error) {
 	if len(r.Edited) > api.MaxEdited {
 		return api.RunReply{}, &server.StateError{Message: fmt.Sprintf("the edited configuration has %d bytes: at most %d", len(r.Edited), api.MaxEdited), Hint: "commit it first"}
 	}
@@ -111,7 +111,7 @@ func (h *hands) run(ctx context.Context, r api.RunRequest, actor string) (api.Ru
 }
 
 // here runs an operation on this node.
-func (h *hands) here(ctx context.Context, r api.RunRequest, actor string, begun func(timeout time.Duration)) (api.RunReply, error) {
+func (h *manualOps) here(ctx context.Context, r api.RunRequest, actor string, begun func(timeout time.Duration)) (api.RunReply, error) {
 	data := addWho(map[string]any{"actor": actor, "resource": short(r.Resource), "operation": short(r.Operation)}, server.Caller(ctx))
 	p, run, err := h.begin(ctx, r, actor)
 	if err != nil {
@@ -143,7 +143,7 @@ type handRun struct {
 }
 
 // begin starts an operation as soon as it may be run, or says why it may not.
-func (h *hands) begin(ctx context.Context, r api.RunRequest, actor string) (command.Pending, handRun, error) {
+func (h *manualOps) begin(ctx context.Context, r api.RunRequest, actor string) (command.Pending, handRun, error) {
 	req := policy.HandRequest{Resource: r.Resource, Operation: r.Operation, Node: h.d.name}
 	if len(r.Edited) > 0 {
 		doc, _, err := cibxml.Read(r.Edited)
@@ -186,7 +186,7 @@ func (h *hands) begin(ctx context.Context, r api.RunRequest, actor string) (comm
 }
 
 // try starts an operation if it may be run in the newest state.
-func (h *hands) try(ctx context.Context, req policy.HandRequest, actor string) (p command.Pending, run handRun, err error) {
+func (h *manualOps) try(ctx context.Context, req policy.HandRequest, actor string) (p command.Pending, run handRun, err error) {
 	s, err := h.d.loop.State(ctx, true)
 	if err != nil {
 		return p, run, err
@@ -227,7 +227,7 @@ func (h *hands) try(ctx context.Context, req policy.HandRequest, actor string) (
 }
 
 // do runs f on the loop.
-func (h *hands) do(f func(*node.Node) error) error {
+func (h *manualOps) do(f func(*node.Node) error) error {
 	done := make(chan error, 1)
 	if !h.d.loop.post(func() { done <- f(h.d.loop.n) }) {
 		return server.ErrNoQuorum
@@ -242,7 +242,7 @@ func (h *hands) do(f func(*node.Node) error) error {
 
 // forget has the history of the resource on this node forgotten, and returns a state in which it is and the cluster still leaves the
 // resource alone.
-func (h *hands) forget(ctx context.Context, p *command.Pending, req policy.HandRequest, actor string) (*command.State, error) {
+func (h *manualOps) forget(ctx context.Context, p *command.Pending, req policy.HandRequest, actor string) (*command.State, error) {
 	_, out, err := h.d.loop.Propose(ctx, &command.Entry{Kind: command.KindForget, Actor: actor, Forget: &command.Forget{Resource: p.Resource, Node: h.d.name}})
 	if err == nil {
 		err = out.Err
@@ -263,7 +263,7 @@ func (h *hands) forget(ctx context.Context, p *command.Pending, req policy.HandR
 }
 
 // finished takes the result of a run. One that an earlier process began is of no interest to anybody.
-func (h *hands) finished(r agents.Result) {
+func (h *manualOps) finished(r agents.Result) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if ch := h.runs[r.ID]; ch != nil {
@@ -273,7 +273,7 @@ func (h *hands) finished(r agents.Result) {
 }
 
 // there has another member run an operation.
-func (h *hands) there(ctx context.Context, to membership.NodeID, r api.RunRequest, actor string) (api.RunReply, error) {
+func (h *manualOps) there(ctx context.Context, to membership.NodeID, r api.RunRequest, actor string) (api.RunReply, error) {
 	q := question{to: to, answer: make(chan handNotice, 4)}
 	h.mu.Lock()
 	h.number++
@@ -343,7 +343,7 @@ func (n *network) hand(ctx context.Context, to membership.NodeID, m *handNotice)
 }
 
 // take handles a message that came from a member. ctx is that of the network.
-func (h *hands) take(ctx context.Context, from membership.NodeID, payload []byte) {
+func (h *manualOps) take(ctx context.Context, from membership.NodeID, payload []byte) {
 	var m handNotice
 	if err := cbor.Unmarshal(payload, &m); err != nil {
 		h.d.log.Warn("malformed message about an operation by hand", "peer", int(from), "error", err)
@@ -389,7 +389,7 @@ func (h *hands) take(ctx context.Context, from membership.NodeID, payload []byte
 }
 
 // serve runs an operation for another member, once wanted is closed, and answers.
-func (h *hands) serve(ctx context.Context, from membership.NodeID, m *handNotice, wanted <-chan struct{}) {
+func (h *manualOps) serve(ctx context.Context, from membership.NodeID, m *handNotice, wanted <-chan struct{}) {
 	answer := func(a handNotice) {
 		a.Kind, a.Number = noticeRan, m.Number
 		if err := h.send(ctx, from, &a); err != nil {
@@ -439,7 +439,7 @@ func within(ctx context.Context, done <-chan struct{}, since time.Time) bool {
 }
 
 // peerName is the name of a member, for records.
-func (h *hands) peerName(ctx context.Context, id membership.NodeID) string {
+func (h *manualOps) peerName(ctx context.Context, id membership.NodeID) string {
 	if s, err := h.d.loop.State(ctx, false); err == nil {
 		if m := s.MemberByID(uint16(id)); m != nil {
 			return m.Name
@@ -449,7 +449,7 @@ func (h *hands) peerName(ctx context.Context, id membership.NodeID) string {
 }
 
 // lost tells that no stream to a member is up any more. What it was asked may run there all the same.
-func (h *hands) lost(peer membership.NodeID) {
+func (h *manualOps) lost(peer membership.NodeID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for number, q := range h.asked {

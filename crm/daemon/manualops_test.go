@@ -295,10 +295,10 @@ func TestKindOf(t *testing.T) {
 
 // newTestHands is the part of a node that talks with member 2; what it sends goes to the channel. It has no loop, so nothing can
 // be run on it.
-func newTestHands() (*hands, chan handNotice) {
+func newTestHands() (*manualOps, chan handNotice) {
 	sent := make(chan handNotice, 64)
 	l := &loop{quit: make(chan struct{}), state: &command.State{Members: []command.Member{{Name: "alpha", NodeID: 1}, {Name: "beta", NodeID: 2}}}}
-	h := &hands{d: &instance{name: "alpha", log: hclog.NewNullLogger(), loop: l}, runs: map[string]chan agents.Result{}, asked: map[uint64]question{}, served: map[served]chan struct{}{},
+	h := &manualOps{d: &instance{name: "alpha", log: hclog.NewNullLogger(), loop: l}, runs: map[string]chan agents.Result{}, asked: map[uint64]question{}, served: map[served]chan struct{}{},
 		spawn: func(f func()) { go f() },
 		send: func(_ context.Context, to membership.NodeID, m *handNotice) error {
 			if to != 2 {
@@ -310,7 +310,7 @@ func newTestHands() (*hands, chan handNotice) {
 	return h, sent
 }
 
-func (h *hands) hear(t *testing.T, from membership.NodeID, m handNotice) {
+func (h *manualOps) hear(t *testing.T, from membership.NodeID, m handNotice) {
 	t.Helper()
 	data, err := cbor.Marshal(m)
 	must(t, err)
@@ -322,15 +322,15 @@ func TestHands_Unconfirmed(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name    string
-		confirm func(t *testing.T, h *hands)
+		confirm func(t *testing.T, h *manualOps)
 	}{
-		{"not at all", func(*testing.T, *hands) {}},
-		{"too late", func(t *testing.T, h *hands) {
+		{"not at all", func(*testing.T, *manualOps) {}},
+		{"too late", func(t *testing.T, h *manualOps) {
 			time.Sleep(handConfirm + time.Millisecond)
 			h.hear(t, 2, handNotice{Kind: noticeRun, Number: 9, Confirm: true})
 		}},
-		{"by another node", func(t *testing.T, h *hands) { h.hear(t, 3, handNotice{Kind: noticeRun, Number: 9, Confirm: true}) }},
-		{"another question", func(t *testing.T, h *hands) { h.hear(t, 2, handNotice{Kind: noticeRun, Number: 8, Confirm: true}) }},
+		{"by another node", func(t *testing.T, h *manualOps) { h.hear(t, 3, handNotice{Kind: noticeRun, Number: 9, Confirm: true}) }},
+		{"another question", func(t *testing.T, h *manualOps) { h.hear(t, 2, handNotice{Kind: noticeRun, Number: 8, Confirm: true}) }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -389,25 +389,25 @@ func TestHands_Ask(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		node string
-		peer func(t *testing.T, h *hands, number uint64, sent chan handNotice)
+		peer func(t *testing.T, h *manualOps, number uint64, sent chan handNotice)
 		want string // in the error; "" = the reply
 	}{
 		{"no such node", "gamma", nil, `no member of the cluster is called "gamma"`},
-		{"silent", "beta", func(*testing.T, *hands, uint64, chan handNotice) {}, "it gave no answer in time; the operation was not run"},
-		{"refused", "beta", func(t *testing.T, h *hands, n uint64, _ chan handNotice) {
+		{"silent", "beta", func(*testing.T, *manualOps, uint64, chan handNotice) {}, "it gave no answer in time; the operation was not run"},
+		{"refused", "beta", func(t *testing.T, h *manualOps, n uint64, _ chan handNotice) {
 			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Error: &api.Error{Message: "no"}})
 		}, "no"},
-		{"silent after it was confirmed", "beta", func(t *testing.T, h *hands, n uint64, sent chan handNotice) {
+		{"silent after it was confirmed", "beta", func(t *testing.T, h *manualOps, n uint64, sent chan handNotice) {
 			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Confirm: true})
 			<-sent
 		}, "whether the operation was run is not known"},
-		{"lost", "beta", func(t *testing.T, h *hands, n uint64, sent chan handNotice) {
+		{"lost", "beta", func(t *testing.T, h *manualOps, n uint64, sent chan handNotice) {
 			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Confirm: true})
 			<-sent
 			h.lost(3)
 			h.lost(2)
 		}, "was lost"},
-		{"done", "BETA", func(t *testing.T, h *hands, n uint64, sent chan handNotice) {
+		{"done", "BETA", func(t *testing.T, h *manualOps, n uint64, sent chan handNotice) {
 			h.hear(t, 3, handNotice{Kind: noticeRan, Number: n, Error: &api.Error{Message: "I was not asked"}})
 			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Confirm: true})
 			if m := <-sent; m.Kind != noticeRun || m.Number != n || !m.Confirm {

@@ -43,7 +43,7 @@ var snapshotHeader = []byte("raft snapshot 1")
 // network joins streams and datagrams to the node.
 type network struct {
 	d      *instance
-	cable  cable
+	cable  linkCut
 	stream *stream.Endpoint
 	hub    *datagram.Hub
 	judged map[membership.NodeID]membership.Incarnation // whose hello was found good; only the loop touches it
@@ -413,7 +413,7 @@ func (n *network) event(e stream.Event) {
 			delete(n.up, e.Node)
 			delete(n.alarms, e.Node)
 			n.mu.Unlock()
-			d.hands.lost(e.Node)
+			d.manualOps.lost(e.Node)
 		}
 		d.log.Debug("stream is down", "peer", int(e.Node), "link", int(e.Link), "error", e.Err)
 		d.loop.post(func() {
@@ -429,7 +429,7 @@ func (n *network) event(e stream.Event) {
 			d.trace.came(e.Node, "notice", len(e.Payload), func() string { return describeNotice(e.Payload) })
 			switch kindOf(e.Payload) {
 			case noticeRun, noticeRan:
-				d.hands.take(n.ctx, e.Node, e.Payload)
+				d.manualOps.take(n.ctx, e.Node, e.Payload)
 			case noticeDeferred:
 				d.deferred.take(e.Payload, time.Now())
 			case noticeMessage, noticeTaken, noticeClients:

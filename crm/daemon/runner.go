@@ -152,7 +152,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	defer socket.Close()
-	if err := keepLastWords(p); err != nil {
+	if err := keepLastRecords(p); err != nil {
 		log.Warn("last records of the audit log", "error", err)
 	}
 	if _, err := auditLog.Append("daemon-start", map[string]any{"version": version.Version, "pid": os.Getpid()}, true); err != nil {
@@ -501,6 +501,6 @@ func runnerKey(name string, draw func() ([]byte, error)) ([]byte, error) {
 }
 
 func newLogger(name string, cfg *Config) hclog.Logger {
-	return codedLogger{hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(cfg.LogLevel), Output: newEchoes(os.Stderr),
+	return codedLogger{hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(cfg.LogLevel), Output: newDedupWriter(os.Stderr),
 		TimeFormat: "2006-01-02T15:04:05.000Z07:00"})}
 }

@@ -7,18 +7,18 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
-// shareTurn is how long a member leaves it to those before it to give a secret to one that has none.
-const shareTurn = 3 * time.Second
+// secretSyncTurn is how long a member leaves it to those before it to give a secret to one that has none.
+const secretSyncTurn = 3 * time.Second
 
-// share gives stored secrets to members that do not have them, until ctx ends: the runner here can open them, and seals them to the
+// syncSecrets gives stored secrets to members that do not have them, until ctx ends: the runner here can open them, and seals them to the
 // key of the other.
-func (d *instance) share(ctx context.Context) {
+func (d *instance) syncSecrets(ctx context.Context) {
 	var after uint64
 	var since time.Time // when the first member was seen without a secret; zero = none is
 	for {
 		wait, cancel := ctx, context.CancelFunc(func() {})
 		if !since.IsZero() {
-			wait, cancel = context.WithTimeout(ctx, shareTurn)
+			wait, cancel = context.WithTimeout(ctx, secretSyncTurn)
 		}
 		s, err := d.loop.Wait(wait, after)
 		cancel()
@@ -41,7 +41,7 @@ func (d *instance) share(ctx context.Context) {
 		if since.IsZero() {
 			since = time.Now()
 		}
-		if time.Since(since) < time.Duration(turn)*shareTurn {
+		if time.Since(since) < time.Duration(turn)*secretSyncTurn {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, auditTimeout)

@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// maxLately bounds what a lately holds; with one more it forgets all.
-const maxLately = 4096
+// maxTTLCache bounds what a lately holds; with one more it forgets all.
+const maxTTLCache = 4096
 
-// lately remembers values for a while. The zero value is ready; it may be used by several goroutines.
-type lately[K comparable, V any] struct {
+// ttlCache remembers values for a while. The zero value is ready; it may be used by several goroutines.
+type ttlCache[K comparable, V any] struct {
 	mu    sync.Mutex
 	seen  map[K]expiring[V]
 	until time.Time // when the last one is forgotten
@@ -20,7 +20,7 @@ type expiring[V any] struct {
 	until time.Time
 }
 
-func (l *lately[K, V]) get(key K, now time.Time) (value V, known bool) {
+func (l *ttlCache[K, V]) get(key K, now time.Time) (value V, known bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if x := l.seen[key]; now.Before(x.until) {
@@ -30,13 +30,13 @@ func (l *lately[K, V]) get(key K, now time.Time) (value V, known bool) {
 }
 
 // put remembers a value unless the key has one, and reports whether it did.
-func (l *lately[K, V]) put(key K, value V, now time.Time, lasts time.Duration) bool {
+func (l *ttlCache[K, V]) put(key K, value V, now time.Time, lasts time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if now.Before(l.seen[key].until) {
 		return false
 	}
-	if l.seen == nil || len(l.seen) >= maxLately {
+	if l.seen == nil || len(l.seen) >= maxTTLCache {
 		l.seen = map[K]expiring[V]{}
 	}
 	l.seen[key] = expiring[V]{value, now.Add(lasts)}
@@ -46,7 +46,7 @@ func (l *lately[K, V]) put(key K, value V, now time.Time, lasts time.Duration) b
 	return true
 }
 
-func (l *lately[K, V]) empty(now time.Time) bool {
+func (l *ttlCache[K, V]) empty(now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return !now.Before(l.until)

@@ -15,9 +15,9 @@ import (
 // right, and expects to see it soon.
 const ableEvery = 5 * time.Second
 
-// ables has the resources that this node cannot run, because their agent or a secret cannot be had here. Once they can, what the
+// unrunnable has the resources that this node cannot run, because their agent or a secret cannot be had here. Once they can, what the
 // cluster knows of them here is forgotten, and they are probed anew. Its methods may be called by several goroutines.
-type ables struct {
+type unrunnable struct {
 	d *instance
 
 	mu     sync.Mutex                // guards what follows
@@ -26,12 +26,12 @@ type ables struct {
 	wake   chan struct{}
 }
 
-func newAbles(d *instance) *ables {
-	return &ables{d: d, runs: map[string]agents.Request{}, unable: map[string]agents.Request{}, wake: make(chan struct{}, 1)}
+func newUnrunnable(d *instance) *unrunnable {
+	return &unrunnable{d: d, runs: map[string]agents.Request{}, unable: map[string]agents.Request{}, wake: make(chan struct{}, 1)}
 }
 
 // asked notes a run that is given to the runner.
-func (a *ables) asked(req *agents.Request) {
+func (a *unrunnable) asked(req *agents.Request) {
 	if req.Agent.Class != agents.ClassFence && (req.Probe() || req.Operation == agents.OpStart || req.Operation == agents.OpMigrateFrom) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -40,7 +40,7 @@ func (a *ables) asked(req *agents.Request) {
 }
 
 // answered notes the result of a run.
-func (a *ables) answered(r *agents.Result) {
+func (a *unrunnable) answered(r *agents.Result) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	req, found := a.runs[r.ID]
@@ -60,7 +60,7 @@ func (a *ables) answered(r *agents.Result) {
 }
 
 // Run looks again at what this node cannot run, until ctx ends. With nothing to look at it sleeps.
-func (a *ables) Run(ctx context.Context) {
+func (a *unrunnable) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
@@ -78,7 +78,7 @@ func (a *ables) Run(ctx context.Context) {
 }
 
 // pause returns after a time, or as soon as this node can read another stored secret.
-func (a *ables) pause(ctx context.Context, d time.Duration) {
+func (a *unrunnable) pause(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	count := func(s *command.State) (n int) {
@@ -101,7 +101,7 @@ func (a *ables) pause(ctx context.Context, d time.Duration) {
 }
 
 // look asks the runner about each resource, and returns how many are left.
-func (a *ables) look(ctx context.Context) int {
+func (a *unrunnable) look(ctx context.Context) int {
 	a.mu.Lock()
 	list := maps.Clone(a.unable)
 	a.mu.Unlock()

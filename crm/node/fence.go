@@ -58,7 +58,7 @@ type fenceOrder struct {
 	begun     bool                   // handed to the core
 	cancelled bool                   // nobody waits for it any more
 	contact   []command.Contact      // with the target, when it was handed over
-	doubt     *fenceDoubt
+	doubt     *unconfirmedOff
 	belied    fencing.Answer // the newest success that the target has outlived, with all problems until then
 }
 
@@ -503,7 +503,7 @@ func (f *fencer) finish(o *fenceOrder, a fencing.Answer) {
 	if a.OK && a.Action.Confirms() && len(a.Unverified) > 0 {
 		problems = append(problems, "not verified: "+strings.Join(a.Unverified, ",")+" cannot tell whether a node is off")
 	}
-	detail := told(problems)
+	detail := joinErrors(problems)
 	res := command.Result{Status: int(agents.StatusDone), ExitReason: agents.CleanLine(detail, agents.MaxReason), LastChange: f.n.wall.Unix(),
 		Device: strings.Join(a.Devices, ","), ExecMS: a.Ended.Sub(a.Started).Milliseconds(), Evidence: f.evidence(o, &a)}
 	level := Info
@@ -516,8 +516,8 @@ func (f *fencer) finish(o *fenceOrder, a fencing.Answer) {
 	f.n.votes.fencingEnded(&o.p, a.OK && !a.Late, detail, o.running)
 }
 
-// told puts problems into one text. What went wrong several times in a row is told once, with the number.
-func told(problems []string) string {
+// joinErrors puts problems into one text. What went wrong several times in a row is told once, with the number.
+func joinErrors(problems []string) string {
 	var list []string
 	for i := 0; i < len(problems); {
 		n := 1

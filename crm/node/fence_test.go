@@ -414,7 +414,7 @@ func TestTold(t *testing.T) {
 		{[]string{"a"}, "a"},
 		{[]string{"a", "a", "b", "a"}, "a (2 times); b; a"},
 	} {
-		if got := told(c.list); got != c.want {
+		if got := joinErrors(c.list); got != c.want {
 			t.Errorf("told(%q) = %q, want %q", c.list, got, c.want)
 		}
 	}

@@ -20,8 +20,8 @@ const (
 	doubtBeats = 5
 )
 
-// fenceDoubt holds back a success while the target is still heard.
-type fenceDoubt struct {
+// unconfirmedOff holds back a success while the target is still heard.
+type unconfirmedOff struct {
 	answer fencing.Answer
 	until  membership.Instant // a machine that is off is silent by then
 }
@@ -31,7 +31,7 @@ func (f *fencer) doubted(o *fenceOrder, a fencing.Answer) bool {
 	if !a.OK || a.Late || !a.Action.Confirms() || a.RunsOn || !f.lives(o, &a) {
 		return false
 	}
-	o.doubt = &fenceDoubt{answer: a, until: f.n.now.Add(3 * f.n.mem.timing.Dead)}
+	o.doubt = &unconfirmedOff{answer: a, until: f.n.now.Add(3 * f.n.mem.timing.Dead)}
 	return true
 }
 

@@ -42,7 +42,7 @@ type members struct {
 	seenAt    uint64
 	seenUntil membership.Instant
 	levels    map[membership.NodeID]uint32 // the newest feature level that a member's program can run, as it says
-	part      part
+	part      participation
 	began     membership.Instant
 	bye       bool
 
@@ -68,7 +68,7 @@ const graceNewPeer = 5 * time.Second
 
 func (m *members) init(n *Node) error {
 	m.n, m.began, m.levels = n, n.now, map[membership.NodeID]uint32{}
-	m.timing, m.part = membership.DefaultTiming, newPart()
+	m.timing, m.part = membership.DefaultTiming, newParticipation()
 	if n.cfg.Timing.Heartbeat > 0 {
 		m.timing = membership.Timing{Interval: n.cfg.Timing.Heartbeat, Dead: n.cfg.Timing.Dead}
 	}
@@ -441,7 +441,7 @@ func (m *members) leaderCheck() {
 		if m.bye || m.n.votes.barred() && m.n.votes.known() {
 			m.handOver()
 		}
-		m.strange()
+		m.handOverIfUnknown()
 		return
 	}
 	if role.Leader != 0 && !m.leaderGone(role) {

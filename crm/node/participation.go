@@ -9,10 +9,10 @@ import (
 	"github.com/quorate/quorate/membership/quorum"
 )
 
-// part knows who takes part in the log. That a member is heard does not say so: it may refuse the others or be refused by them,
+// participation knows who takes part in the log. That a member is heard does not say so: it may refuse the others or be refused by them,
 // for its certificate, its raft id or what its disk has lost. The leader hears each member at each of raft's heartbeats,
 // and each member hears the leader.
-type part struct {
+type participation struct {
 	heard map[membership.RaftID]membership.Instant // newest message of raft, or stream
 	said  map[membership.RaftID]membership.Instant // newest message of raft
 	since membership.Instant                       // from when silence counts: this node leads, and was not paused itself
@@ -30,12 +30,12 @@ const (
 	followAfter = 3 * time.Second
 )
 
-func newPart() part {
-	return part{heard: map[membership.RaftID]membership.Instant{}, said: map[membership.RaftID]membership.Instant{}, fresh: map[membership.RaftID]bool{}}
+func newParticipation() participation {
+	return participation{heard: map[membership.RaftID]membership.Instant{}, said: map[membership.RaftID]membership.Instant{}, fresh: map[membership.RaftID]bool{}}
 }
 
 // began notes a new process of a member.
-func (p *part) began(id membership.RaftID, now membership.Instant) {
+func (p *participation) began(id membership.RaftID, now membership.Instant) {
 	if id == 0 {
 		return
 	}
@@ -44,13 +44,13 @@ func (p *part) began(id membership.RaftID, now membership.Instant) {
 }
 
 // spoke notes a message of raft.
-func (p *part) spoke(id membership.RaftID, now membership.Instant) {
+func (p *participation) spoke(id membership.RaftID, now membership.Instant) {
 	p.excuse(id, now)
 	p.said[id] = now
 }
 
 // excuse lets the silence of a member count from now on.
-func (p *part) excuse(id membership.RaftID, now membership.Instant) {
+func (p *participation) excuse(id membership.RaftID, now membership.Instant) {
 	if id == 0 {
 		return
 	}
@@ -60,17 +60,17 @@ func (p *part) excuse(id membership.RaftID, now membership.Instant) {
 
 // met notes a stream to a member: a process that was never heard before has time to say something. A new stream to one that was
 // silent proves nothing.
-func (p *part) met(id membership.RaftID, now membership.Instant) {
+func (p *participation) met(id membership.RaftID, now membership.Instant) {
 	if p.heard[id] == 0 {
 		p.excuse(id, now)
 	}
 }
 
 // paused excuses everybody.
-func (p *part) paused(now membership.Instant) { p.since = now }
+func (p *participation) paused(now membership.Instant) { p.since = now }
 
 // silent reports whether nothing came from a member for so long.
-func (p *part) silent(id membership.RaftID, now membership.Instant, d time.Duration) bool {
+func (p *participation) silent(id membership.RaftID, now membership.Instant, d time.Duration) bool {
 	return now.Sub(max(p.heard[id], p.since)) >= d
 }
 

@@ -18,8 +18,8 @@ const (
 	strangeAgain = 15 * time.Second
 )
 
-// strange hands leadership over where it keeps a member from coming back.
-func (m *members) strange() {
+// handOverIfUnknown hands leadership over where it keeps a member from coming back.
+func (m *members) handOverIfUnknown() {
 	if m.n.con.role.State != replica.Leader || !m.core.Any(membership.Cut) || m.n.now < m.strangeAt.Add(strangeAgain) && m.strangeAt != 0 {
 		return
 	}

@@ -56,7 +56,7 @@ var practices = []struct {
 	{"6 intrusion detection", "a changed program or agent runs as root on the next operation, and a series of refusals or failures may be an attack", "crm audit show ; then, if it was you: crm node status-attr NODE delete NAME", changed},
 	{"7 isolation", "the loss of one cable or switch cuts a node off, and it is fenced", "crm configure node NAME ... ; see docs/operating/configuration.md", links},
 	{"8 backup", "after a fire the cluster would be made again from memory", "crm backup create", backups},
-	{"9 central logs and alerts", "a log on the machine that is broken into, and a failure that nobody is told of, help nobody", "crm audit forward TARGET ; crm configure alert NAME PROGRAM", told},
+	{"9 central logs and alerts", "a log on the machine that is broken into, and a failure that nobody is told of, help nobody", "crm audit forward TARGET ; crm configure alert NAME PROGRAM", checkForwarding},
 	{"10 prepared for disasters", "these services stay down until somebody acts", "crm drill", prepared},
 }
 
@@ -181,7 +181,7 @@ func backups(f *Facts) []string {
 	return nil
 }
 
-func told(f *Facts) (wrong []string) {
+func checkForwarding(f *Facts) (wrong []string) {
 	if f.Forwarded.IsZero() {
 		wrong = append(wrong, "the audit log of "+f.Local.Node+" goes nowhere else")
 	} else if age := f.Now.Sub(f.Forwarded); age > forwardAge {

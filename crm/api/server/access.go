@@ -33,25 +33,28 @@ func (s *Server) rules(ctx context.Context) (at [2]uint64) {
 	return at
 }
 
-// sight is how much of the cluster's state a caller may see.
-type sight int
+// visibility is how much of the cluster's state a caller may see.
+type visibility int
 
 const (
-	seesAll    sight = iota
-	seesStatus       // what runs where, without parameters and the rest of the configuration
-	seesPart         // the elements that permissions let him read
+	seesAll    visibility = iota
+	seesStatus            // what runs where, without parameters and the rest of the configuration
+	seesPart              // the elements that permissions let him read
 )
 
 type sightKey struct{}
 
-func sightOf(r *http.Request) sight { s, _ := r.Context().Value(sightKey{}).(sight); return s }
+func sightOf(r *http.Request) visibility {
+	s, _ := r.Context().Value(sightKey{}).(visibility)
+	return s
+}
 
 // reduced are the endpoints that answer with less to who may not read the configuration.
-var reduced = map[string][]sight{api.PathState: {seesStatus, seesPart}, api.PathCIB: {seesStatus, seesPart}, api.PathEvents: {seesStatus}, api.PathLocal: {seesPart}}
+var reduced = map[string][]visibility{api.PathState: {seesStatus, seesPart}, api.PathCIB: {seesStatus, seesPart}, api.PathEvents: {seesStatus}, api.PathLocal: {seesPart}}
 
 // enter answers whether id may use an endpoint, and how much it shows. What is done to an object is asked by its handler, when it
 // knows the object; then who has no right to do anything is refused here.
-func (s *Server) enter(r *http.Request, id acl.Identity, e api.Endpoint) (sight, error) {
+func (s *Server) enter(r *http.Request, id acl.Identity, e api.Endpoint) (visibility, error) {
 	p := s.policy(r.Context())
 	path := versionOne(e.Path)
 	switch {

@@ -88,7 +88,7 @@ func newFixture(t *testing.T) *fixture {
 		Drill:     func(context.Context, api.DrillRequest, string) (api.DrillReply, error) { return api.DrillReply{}, nil },
 		SignOn:    func(api.Client, uint64) (<-chan api.Message, func()) { return nil, func() {} },
 		Clients:   func() []api.Client { return nil },
-		Events: func(context.Context, Cursor) ([]Told, Cursor, error) {
+		Events: func(context.Context, Cursor) ([]EncodedEvent, Cursor, error) {
 			return nil, Cursor{}, fmt.Errorf("the test ends the stream")
 		},
 		Input: func(context.Context, string) (*api.DecisionInput, error) { return &api.DecisionInput{}, nil },

@@ -9,25 +9,25 @@ import (
 	"github.com/quorate/quorate/crm/api"
 )
 
-// Told is an event in the form in which streams send it, which is made once for all of them.
-type Told struct {
+// EncodedEvent is an event in the form in which streams send it, which is made once for all of them.
+type EncodedEvent struct {
 	api.Event
 	Number int  // its place among those of its entry, from 1; 0 = it is fleeting, and has none
 	Last   bool // of its entry
-	head   *toldHead
+	head   *eventHead
 }
 
-// toldHead is the lines of an event before its id. They are made when a stream first needs them: often nobody listens.
-type toldHead struct {
+// eventHead is the lines of an event before its id. They are made when a stream first needs them: often nobody listens.
+type eventHead struct {
 	once sync.Once
 	text string
 }
 
-// Tell makes the events of one entry ready, or some that are in no log.
-func Tell(list []api.Event) []Told {
-	out, heads := make([]Told, len(list)), make([]toldHead, len(list))
+// EncodeEvents makes the events of one entry ready, or some that are in no log.
+func EncodeEvents(list []api.Event) []EncodedEvent {
+	out, heads := make([]EncodedEvent, len(list)), make([]eventHead, len(list))
 	for i := range list {
-		out[i] = Told{Event: list[i], head: &heads[i]}
+		out[i] = EncodedEvent{Event: list[i], head: &heads[i]}
 		if !list[i].Fleeting() {
 			out[i].Number, out[i].Last = i+1, i+1 == len(list)
 		}
@@ -36,7 +36,7 @@ func Tell(list []api.Event) []Told {
 }
 
 // write appends the event as a stream has it. Where events are numbered each has an id, else the last of an entry alone.
-func (t *Told) write(out []byte, numbered bool) []byte {
+func (t *EncodedEvent) write(out []byte, numbered bool) []byte {
 	t.head.once.Do(func() {
 		if data, err := json.Marshal(t.Event); err == nil { // an event has nothing in it that JSON lacks
 			t.head.text = "event: " + t.Kind + "\ndata: " + string(data) + "\n"
@@ -54,10 +54,10 @@ func (t *Told) write(out []byte, numbered bool) []byte {
 }
 
 // withoutDetail is the event of a fencing without what the agent wrote, which may have its parameters in it.
-func (t *Told) withoutDetail() *Told {
+func (t *EncodedEvent) withoutDetail() *EncodedEvent {
 	e := t.Event
 	e.Text, _, _ = strings.Cut(e.Text, ": ")
-	out := &Tell([]api.Event{e})[0]
+	out := &EncodeEvents([]api.Event{e})[0]
 	out.Number, out.Last = t.Number, t.Last
 	return out
 }

@@ -112,7 +112,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request, id acl.Identity)
 			return nil
 		}
 		after, from = Cursor{Index: st.Index}, place{}
-		reset := Tell([]api.Event{{Index: st.Index, Kind: api.EventReset, Text: "this cluster has not come that far: read the state anew"}})
+		reset := EncodeEvents([]api.Event{{Index: st.Index, Kind: api.EventReset, Text: "this cluster has not come that far: read the state anew"}})
 		if send(reset[0].write(nil, numbered)) != nil {
 			return nil
 		}

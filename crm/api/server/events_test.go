@@ -15,10 +15,10 @@ import (
 func TestEvents_NoneTwice(t *testing.T) {
 	f := newFixture(t)
 	f.state.Index = 8
-	all := append(Tell([]api.Event{{Index: 7, Kind: api.EventNode, Text: "a"}, {Index: 7, Kind: api.EventOperation, Text: "b"}, {Index: 7, Kind: api.EventNode, Text: "c"}}),
-		Tell([]api.Event{{Index: 8, Kind: api.EventNode, Text: "d"}})...)
+	all := append(EncodeEvents([]api.Event{{Index: 7, Kind: api.EventNode, Text: "a"}, {Index: 7, Kind: api.EventOperation, Text: "b"}, {Index: 7, Kind: api.EventNode, Text: "c"}}),
+		EncodeEvents([]api.Event{{Index: 8, Kind: api.EventNode, Text: "d"}})...)
 	asked := 0
-	f.s.cfg.Backend.Events = func(_ context.Context, after Cursor) ([]Told, Cursor, error) {
+	f.s.cfg.Backend.Events = func(_ context.Context, after Cursor) ([]EncodedEvent, Cursor, error) {
 		if asked++; asked > 1 {
 			return nil, after, errors.New("the test ends the stream")
 		}
@@ -73,11 +73,11 @@ func FuzzParsePlace(f *testing.F) {
 func TestEvents_Selection(t *testing.T) {
 	f := newFixture(t)
 	f.configure(addSite)
-	f.s.cfg.Backend.Events = func(_ context.Context, after Cursor) ([]Told, Cursor, error) {
+	f.s.cfg.Backend.Events = func(_ context.Context, after Cursor) ([]EncodedEvent, Cursor, error) {
 		if after.Follows {
 			return nil, after, errors.New("the test ends the stream")
 		}
-		return Tell([]api.Event{{Index: 1, Kind: api.EventFencing, Text: "off of n1 failed: no login at 10.0.0.9"},
+		return EncodeEvents([]api.Event{{Index: 1, Kind: api.EventFencing, Text: "off of n1 failed: no login at 10.0.0.9"},
 			{Index: 1, Kind: api.EventResource, Resource: "app"}, {Index: 1, Kind: api.EventResource, Resource: "web"}}), Cursor{Follows: true}, nil
 	}
 	for _, row := range []struct{ role, query, want, not string }{

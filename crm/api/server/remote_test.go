@@ -71,9 +71,9 @@ func newAfar(t *testing.T) *afar {
 			}
 		}
 	}
-	a.s.cfg.Backend.Events = func(ctx context.Context, c Cursor) ([]Told, Cursor, error) {
+	a.s.cfg.Backend.Events = func(ctx context.Context, c Cursor) ([]EncodedEvent, Cursor, error) {
 		if c.Place == 0 {
-			return Tell([]api.Event{{Index: 1, Kind: api.EventNode, Text: "first"}}), Cursor{Index: 1, Place: 1, Follows: true}, nil
+			return EncodeEvents([]api.Event{{Index: 1, Kind: api.EventNode, Text: "first"}}), Cursor{Index: 1, Place: 1, Follows: true}, nil
 		}
 		<-ctx.Done()
 		return nil, c, ctx.Err()

@@ -98,7 +98,7 @@ type Backend struct {
 	// AllDecisions lists also what others decided.
 	AllDecisions func(ctx context.Context, most int) ([]api.Decision, error)
 	// Events waits for events behind a cursor and returns them with the cursor to go on from.
-	Events func(ctx context.Context, after Cursor) ([]Told, Cursor, error)
+	Events func(ctx context.Context, after Cursor) ([]EncodedEvent, Cursor, error)
 	Input  func(ctx context.Context, id string) (*api.DecisionInput, error)
 	// Clients are those of all nodes. SignOn adds one to them until the returned function is called; it gets the messages to its name,
 	// ordered ones from behind index on.
@@ -173,7 +173,7 @@ func New(cfg Config) (*Server, error) {
 		if h == nil {
 			return nil, fmt.Errorf("api server: endpoint %s has no handler", e.Path)
 		}
-		s.mux.Handle(e.Method+" "+e.Path, s.door(e, h))
+		s.mux.Handle(e.Method+" "+e.Path, s.authorize(e, h))
 	}
 	public := s.public()
 	for i := range api.Routes {
@@ -185,7 +185,7 @@ func New(cfg Config) (*Server, error) {
 		if h == nil {
 			return nil, fmt.Errorf("api server: route %s has no handler", rt.Path)
 		}
-		s.mux.Handle(rt.Method+" "+rt.Path, s.door(rt.Endpoint, strict(rt, h)))
+		s.mux.Handle(rt.Method+" "+rt.Path, s.authorize(rt.Endpoint, strict(rt, h)))
 	}
 	s.mux.HandleFunc("/", s.unknown)
 	return s, nil
@@ -283,8 +283,8 @@ func Caller(ctx context.Context) *acl.Identity {
 	return &id
 }
 
-// door is the one way in.
-func (s *Server) door(e api.Endpoint, h handler) http.Handler {
+// authorize is the one way in.
+func (s *Server) authorize(e api.Endpoint, h handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		identity, ok := r.Context().Value(identityKey{}).(func() acl.Identity)
 		if !ok {

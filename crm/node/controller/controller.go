@@ -65,48 +65,48 @@ type Leader struct {
 	state   *command.State
 	view    []NodeView
 	// The state and the view between which there was no difference to report.
-	told     *command.State
-	toldView []NodeView
+	reported     *command.State
+	reportedView []NodeView
 
-	decided     uint64        // StatusRevision of the state that was decided on
-	dirty       bool          // something unexpected happened since
-	dirtyAt     time.Duration // when Tick saw that first; 0 = it has not
-	configured  bool          // the configuration was changed since; see configPause
-	burst       bool          // so soon that the change has to wait
-	futile      int           // decisions in a row that came soon after each other, and had nothing to do
-	pause       time.Duration // after the last decision, for changes of the configuration
-	decidedAt   time.Duration
-	graph       *transition.Graph
-	progress    *transition.Progress
-	transition  uint64
-	inFlight    map[command.ActionID]int // pending actions by their number in the present graph
-	tails       []*tail
-	standing    map[string]bool // resources of which a tail takes care, by familyName
-	arriving    map[string]bool // those of them that migrate, though the present decision has something else in mind
-	recheckAt   time.Time
-	nodesAsked  bool               // a proposal of node facts is under way
-	dispatching bool               // a dispatch is under way
-	sent        []command.ActionID // the actions of the last one
-	left        []string           // nodes whose shutdown the transition has reached
-	out         []*command.Entry
-	records     []DecisionRecord
-	reasons     map[int]string // of the present decision's actions, by number
-	relations   relations      // of resources, found when they matter to the present decision
-	failure     string         // why the policy could not decide; "" = it could
-	fencing     fencingRetries
-	handed      handed
-	levels      levels
-	lifetimes   lifetimes
-	quarantines quarantines
-	shutdowns   shutdowns
-	storms      storms
-	notices     notices
-	searchedAt  time.Duration // monotonic, when the last probe began or ended
-	calmAt      time.Duration // monotonic, when the first start that waits for the end of a pause may begin; 0 = none waits
-	deferred    []Deferral    // see Deferred
-	limits      limits        // of the configuration of revision limitsOf
-	limitsOf    uint64
-	deferrals   int
+	decided      uint64        // StatusRevision of the state that was decided on
+	dirty        bool          // something unexpected happened since
+	dirtyAt      time.Duration // when Tick saw that first; 0 = it has not
+	configured   bool          // the configuration was changed since; see configPause
+	burst        bool          // so soon that the change has to wait
+	futile       int           // decisions in a row that came soon after each other, and had nothing to do
+	pause        time.Duration // after the last decision, for changes of the configuration
+	decidedAt    time.Duration
+	graph        *transition.Graph
+	progress     *transition.Progress
+	transition   uint64
+	inFlight     map[command.ActionID]int // pending actions by their number in the present graph
+	tails        []*tail
+	inTransition map[string]bool // resources of which a tail takes care, by familyName
+	arriving     map[string]bool // those of them that migrate, though the present decision has something else in mind
+	recheckAt    time.Time
+	nodesAsked   bool               // a proposal of node facts is under way
+	dispatching  bool               // a dispatch is under way
+	sent         []command.ActionID // the actions of the last one
+	left         []string           // nodes whose shutdown the transition has reached
+	out          []*command.Entry
+	records      []DecisionRecord
+	reasons      map[int]string // of the present decision's actions, by number
+	relations    relations      // of resources, found when they matter to the present decision
+	failure      string         // why the policy could not decide; "" = it could
+	fencing      fencingRetries
+	window       dispatchWindow
+	levels       levels
+	lifetimes    lifetimes
+	quarantines  quarantines
+	shutdowns    shutdowns
+	storms       storms
+	notices      sentNotifications
+	searchedAt   time.Duration // monotonic, when the last probe began or ended
+	calmAt       time.Duration // monotonic, when the first start that waits for the end of a pause may begin; 0 = none waits
+	deferred     []Deferral    // see Deferred
+	limits       limits        // of the configuration of revision limitsOf
+	limitsOf     uint64
+	deferrals    int
 
 	asked     *Question     // without an answer; nil = none
 	question  *Question     // the same, until it is taken
@@ -169,7 +169,7 @@ const longDecision = 10 * time.Second
 
 // NewLeader begins the duties of term at now (monotonic).
 func NewLeader(cfg LeaderConfig, term uint64, now time.Duration) *Leader {
-	return &Leader{cfg: cfg, term: term, started: now, dirty: true, pause: configPause, inFlight: map[command.ActionID]int{}, storms: storms{}, notices: notices{}}
+	return &Leader{cfg: cfg, term: term, started: now, dirty: true, pause: configPause, inFlight: map[command.ActionID]int{}, storms: storms{}, notices: sentNotifications{}}
 }
 
 // SetView tells what the membership layer sees now.
@@ -181,7 +181,7 @@ func (l *Leader) Applied(s *command.State, outcomes []command.Outcome) {
 		l.limits, l.limitsOf = limitsOf(s.Document), s.Revision
 	}
 	l.state = s
-	l.handed.apply(s, outcomes)
+	l.window.apply(s, outcomes)
 	for i := range outcomes {
 		o := &outcomes[i]
 		switch {
@@ -469,7 +469,7 @@ func (l *Leader) mayDecide(now time.Duration) bool {
 
 // reportNodes proposes the difference between what membership sees and what the document says.
 func (l *Leader) reportNodes(wall time.Time) {
-	if l.nodesAsked || l.told == l.state && slices.Equal(l.toldView, l.view) {
+	if l.nodesAsked || l.reported == l.state && slices.Equal(l.reportedView, l.view) {
 		return
 	}
 	var facts []command.NodeFact
@@ -501,7 +501,7 @@ func (l *Leader) reportNodes(wall time.Time) {
 		}
 	}
 	if len(facts) == 0 {
-		l.told, l.toldView = l.state, l.view
+		l.reported, l.reportedView = l.state, l.view
 		return
 	}
 	l.nodesAsked = true
@@ -629,7 +629,7 @@ func (l *Leader) replace(q *Question, a *Answer, number uint64, finished []comma
 		if surprises(f) {
 			l.dirty, l.fresh = true, false
 		}
-		if l.standing[familyName(f.Resource)] && f.Resource != "" {
+		if l.inTransition[familyName(f.Resource)] && f.Resource != "" {
 			continue
 		}
 		l.dirty = l.dirty || !mine || !f.Expected
@@ -661,7 +661,7 @@ func (l *Leader) adopt(pending []command.Pending) {
 	places := map[string][]int{} // of pending, by what an action must share with one to be the same
 	for i := range pending {
 		p := &pending[i]
-		if p.Resource != "" && l.standing[familyName(p.Resource)] || notified(p) {
+		if p.Resource != "" && l.inTransition[familyName(p.Resource)] || notified(p) {
 			continue
 		}
 		k := p.Task + " " + p.Resource

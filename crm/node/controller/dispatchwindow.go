@@ -7,17 +7,17 @@ import (
 )
 
 // A node is handed what it can run soon and not all that it will have to do: each result, decision and list of pending
-// actions costs every node time for what is pending. It gets up to maxHanded together, and the next ones when no more than
-// fewHanded are left: those that run and as many behind them, so that nothing new could begin earlier. A large cluster shares
-// command.MaxPending; nobody gets less than minHanded.
+// actions costs every node time for what is pending. It gets up to maxWindow together, and the next ones when no more than
+// refillWindow are left: those that run and as many behind them, so that nothing new could begin earlier. A large cluster shares
+// command.MaxPending; nobody gets less than minWindow.
 const (
-	maxHanded = 128
-	minHanded = 16
-	fewHanded = 2 * executor.DefaultParallel
+	maxWindow    = 128
+	minWindow    = 16
+	refillWindow = 2 * executor.DefaultParallel
 )
 
-// handed counts the pending actions of each node that run as soon as it can. Those with a delay (start-delay) keep nobody busy.
-type handed struct {
+// dispatchWindow counts the pending actions of each node that run as soon as it can. Those with a delay (start-delay) keep nobody busy.
+type dispatchWindow struct {
 	all   int // that were counted, delayed ones included
 	nodes map[string]int
 	held  map[string]bool // nodes for which an action was held
@@ -25,7 +25,7 @@ type handed struct {
 }
 
 // apply goes on with the outcomes that led to s.
-func (h *handed) apply(s *command.State, outcomes []command.Outcome) {
+func (h *dispatchWindow) apply(s *command.State, outcomes []command.Outcome) {
 	for i := range outcomes {
 		o := &outcomes[i]
 		for j := range o.Dispatched {
@@ -47,10 +47,10 @@ func (h *handed) apply(s *command.State, outcomes []command.Outcome) {
 			online++
 		}
 	}
-	h.limit = max(minHanded, min(maxHanded, command.MaxPending/2/max(online, 1)))
+	h.limit = max(minWindow, min(maxWindow, command.MaxPending/2/max(online, 1)))
 }
 
-func (h *handed) add(p *command.Pending, n int) {
+func (h *dispatchWindow) add(p *command.Pending, n int) {
 	h.all += n
 	if _, delayed := p.Attributes["CRM_meta_start_delay"]; !delayed && h.nodes != nil {
 		h.nodes[p.Node] += n
@@ -58,15 +58,15 @@ func (h *handed) add(p *command.Pending, n int) {
 }
 
 // room is how many more actions a node may be handed now.
-func (h *handed) room(node string) int {
-	if n := h.nodes[node]; n <= min(fewHanded, h.limit/2) {
+func (h *dispatchWindow) room(node string) int {
+	if n := h.nodes[node]; n <= min(refillWindow, h.limit/2) {
 		return h.limit - n
 	}
 	return 0
 }
 
 // hold notes that an action for the node waits until there is room.
-func (h *handed) hold(node string) transition.Outcome {
+func (h *dispatchWindow) hold(node string) transition.Outcome {
 	if h.held == nil {
 		h.held = map[string]bool{}
 	}
@@ -75,7 +75,7 @@ func (h *handed) hold(node string) transition.Outcome {
 }
 
 // release offers again what was held for nodes that may have more.
-func (h *handed) release(p *transition.Progress) {
+func (h *dispatchWindow) release(p *transition.Progress) {
 	more := false
 	for node := range h.held {
 		more = more || h.room(node) > 0

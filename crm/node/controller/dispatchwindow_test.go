@@ -9,12 +9,12 @@ import (
 	"github.com/quorate/quorate/crm/transition"
 )
 
-// A node that has much to do gets it in lots: the next one when what it has would soon leave it idle. A node that has little does
+// A node that has much to do gets it in batches: the next one when what it has would soon leave it idle. A node that has little does
 // not wait for it, nothing is lost, and what waits for its delay does not count.
 func TestLeader_HandsOutInLots(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "n1", "n2")
-	const all = 2*maxHanded + 10
+	const all = 2*maxWindow + 10
 	var list []transition.Synapse
 	for i := range all {
 		list = append(list, op(i+1, fmt.Sprintf("r%d_start_0 n1", i)))
@@ -23,14 +23,14 @@ func TestLeader_HandsOutInLots(t *testing.T) {
 	late.Action.Operation.Attributes = []transition.Attr{{Name: "CRM_meta_start_delay", Value: "60000"}}
 	b.graph = graph(append(list, op(all+1, "other_start_0 n2"), late)...)
 	first := b.settle()
-	if len(first) != maxHanded+2 || b.l.handed.nodes["n2"] != 1 {
-		t.Fatalf("%d operations are handed out at first, %v counted; want %d for n1 and 2 for n2, of which 1 counts", len(first), b.l.handed.nodes, maxHanded)
+	if len(first) != maxWindow+2 || b.l.window.nodes["n2"] != 1 {
+		t.Fatalf("%d operations are handed out at first, %v counted; want %d for n1 and 2 for n2, of which 1 counts", len(first), b.l.window.nodes, maxWindow)
 	}
 	seen := map[string]bool{}
-	lots := 0
+	batches := 0
 	for next := first; len(seen) < all+2; next = b.settle() {
 		if len(next) > 0 {
-			lots++
+			batches++
 		}
 		for _, a := range next {
 			if seen[a] {
@@ -38,8 +38,8 @@ func TestLeader_HandsOutInLots(t *testing.T) {
 			}
 			seen[a] = true
 		}
-		if n := len(b.s.Pending) - 2; len(next) > 0 && lots > 1 && n < maxHanded && len(seen) < all+2 {
-			t.Errorf("lot %d leaves n1 with %d operations, want %d", lots, n, maxHanded)
+		if n := len(b.s.Pending) - 2; len(next) > 0 && batches > 1 && n < maxWindow && len(seen) < all+2 {
+			t.Errorf("batch %d leaves n1 with %d operations, want %d", batches, n, maxWindow)
 		}
 		for i := range b.s.Pending {
 			if p := &b.s.Pending[i]; p.Node == "n1" {
@@ -49,8 +49,8 @@ func TestLeader_HandsOutInLots(t *testing.T) {
 			}
 		}
 	}
-	if lots != 3 {
-		t.Errorf("%d lots, want 3", lots)
+	if batches != 3 {
+		t.Errorf("%d batches, want 3", batches)
 	}
 }
 
@@ -93,13 +93,13 @@ func TestMember_ResultsOnTheirWay(t *testing.T) {
 func TestLeader_AwaitedProbesFirst(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "n1", "n2")
-	const well = 3 * maxHanded
+	const well = 3 * maxWindow
 	var list []transition.Synapse
 	for i := range well {
 		list = append(list, op(i+1, fmt.Sprintf("r%d_monitor_0 n2", i)))
 	}
 	b.graph = graph(append(list, op(well+1, "down_monitor_0 n2"), op(well+2, "down_start_0 n1", well))...)
-	if first := b.settle(); len(first) != maxHanded || b.s.Pending[0].Resource != "down" {
-		t.Errorf("the first lot has %d operations and begins with %s, want %d and down", len(first), b.s.Pending[0].Key, maxHanded)
+	if first := b.settle(); len(first) != maxWindow || b.s.Pending[0].Resource != "down" {
+		t.Errorf("the first lot has %d operations and begins with %s, want %d and down", len(first), b.s.Pending[0].Key, maxWindow)
 	}
 }

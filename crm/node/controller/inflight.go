@@ -24,11 +24,11 @@ import (
 // stands finds the families for which the transitions under way go on, and ends the others. finished are the results that came since the
 // question was asked.
 func (l *Leader) stands(graph *transition.Graph, finished []command.Finished) {
-	former := l.standing
-	l.standing, l.arriving = map[string]bool{}, map[string]bool{}
+	former := l.inTransition
+	l.inTransition, l.arriving = map[string]bool{}, map[string]bool{}
 	arrived := l.arrived(finished)
 	for name := range arrived {
-		l.standing[name], l.arriving[name], l.dirty = true, true, true
+		l.inTransition[name], l.arriving[name], l.dirty = true, true, true
 	}
 	wishes := map[string]*wish{}
 	for _, t := range l.tails {
@@ -45,9 +45,9 @@ func (l *Leader) stands(graph *transition.Graph, finished []command.Finished) {
 		for name := range t.kept {
 			switch w := wishes[l.family(name)]; {
 			case w != nil && w.same():
-				l.standing[name] = true
+				l.inTransition[name] = true
 			case l.migrates(t, name):
-				l.standing[name], l.arriving[name] = true, true
+				l.inTransition[name], l.arriving[name] = true, true
 			default:
 				delete(t.kept, name)
 			}

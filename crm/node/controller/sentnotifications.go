@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/crm/transition"
 )
 
-// notices are the notifications of operations to come that instances of clones have got, for operations that have not ended since. A newer
+// sentNotifications are the notifications of operations to come that instances of clones have got, for operations that have not ended since. A newer
 // decision that wants the same operation does not notify of it again.
-type notices map[notice]bool
+type sentNotifications map[notice]bool
 
 type notice struct {
 	to        string // the node of the instance that was notified
@@ -45,7 +45,7 @@ func about(resource, node string, attr func(name string) string) (list []notice)
 
 // finished takes note of a result. An operation that has ended is told of anew when it is to come again, and an instance that was
 // started or stopped knows nothing of what was told before.
-func (n notices) finished(f *command.Finished) {
+func (n sentNotifications) finished(f *command.Finished) {
 	node := f.Node
 	if f.RunsOn != "" {
 		node = f.RunsOn
@@ -68,7 +68,7 @@ func (n notices) finished(f *command.Finished) {
 }
 
 // decided forgets what was told of operations that a new decision does not want.
-func (n notices) decided(graph *transition.Graph) {
+func (n sentNotifications) decided(graph *transition.Graph) {
 	if len(n) == 0 {
 		return
 	}
@@ -85,7 +85,7 @@ func (n notices) decided(graph *transition.Graph) {
 }
 
 // knows reports whether the instance that a notifies has been told all of it.
-func (n notices) knows(a *transition.Action) bool {
+func (n sentNotifications) knows(a *transition.Action) bool {
 	if len(n) == 0 || a.Task != "notify" || a.Resource == nil {
 		return false
 	}

@@ -86,10 +86,10 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 	undone := w.undone()
 	search := search{l: l, p: p}
 	present := number == l.transition
-	l.handed.release(p)
+	l.window.release(p)
 	// Where a transition takes several lots, probes and monitors that nothing waits for get the room that is left. A node that joins during a
 	// recovery is asked for every resource, and the services that are down must not wait for that.
-	urgent := present && len(l.graph.Synapses) > maxHanded
+	urgent := present && len(l.graph.Synapses) > maxWindow
 	fire := func(a *transition.Action, synapse int) transition.Outcome {
 		if urgent && a.Task == "monitor" && !p.Awaited(synapse) {
 			return transition.Deferred
@@ -103,7 +103,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		stands := a.Resource != nil && kept[familyName(a.Resource.ID)]
 		switch {
 		case a.Resource == nil:
-		case present && l.standing[familyName(a.Resource.ID)]:
+		case present && l.inTransition[familyName(a.Resource.ID)]:
 			return transition.Deferred // an older transition does it
 		case stands && !w.all && a.Task != "notify":
 			return transition.Deferred
@@ -131,9 +131,9 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			d.Internal = append(d.Internal, command.InternalAction{Task: a.Task, Resource: a.Resource.ID, Node: a.Node})
 			return transition.Done
 		}
-		if to := carrier(a); !a.Fencing() && l.handed.room(to) <= w.handing[to] {
+		if to := carrier(a); !a.Fencing() && l.window.room(to) <= w.handing[to] {
 			if m := l.state.Member(to); m != nil && m.Online {
-				return l.handed.hold(to)
+				return l.window.hold(to)
 			}
 		}
 		if on := w.stillSending(a); len(on) > 0 {
@@ -314,7 +314,7 @@ func (w *walker) undone() map[string][]command.Pending {
 			if _, wanted := l.inFlight[p.ID]; wanted {
 				continue
 			}
-			if name := familyName(p.Resource); l.standing[name] && !l.arriving[name] {
+			if name := familyName(p.Resource); l.inTransition[name] && !l.arriving[name] {
 				continue
 			}
 			if families == nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/membership/quorum"
 )
 
-// standing says how far a replica can rely on its own storage. A disk that came back from an older copy does not know what it has
+// recoveryState says how far a replica can rely on its own storage. A disk that came back from an older copy does not know what it has
 // confirmed and whom it has voted for; only the others can tell.
 //
 // A process that has just started takes no part in raft. It asks the others what they have seen of it. When nobody has seen more than
@@ -24,13 +24,13 @@ import (
 //
 // What remains is the copy of a whole machine that is older than anything that the others know, while all who know more are down: nobody
 // can tell it from the newest state.
-type standing uint8
+type recoveryState uint8
 
 const (
-	asking    standing = iota // just started
-	doubted                   // its storage is an older copy, and it does not know yet what it has lost
-	behind                    // it knows, and does not have it yet
-	overruled                 // the others have gone on without what it has; see ErrOverruled
+	asking    recoveryState = iota // just started
+	doubted                        // its storage is an older copy, and it does not know yet what it has lost
+	behind                         // it knows, and does not have it yet
+	overruled                      // the others have gone on without what it has; see ErrOverruled
 	sound
 )
 
@@ -78,7 +78,7 @@ const (
 
 // trust is what a replica knows of its own storage.
 type trust struct {
-	standing  standing
+	standing  recoveryState
 	until     membership.Instant // when a process that was asking goes on
 	askAt     membership.Instant
 	heard     map[membership.RaftID]witness

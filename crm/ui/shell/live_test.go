@@ -135,12 +135,12 @@ func newCluster(t testing.TB) *cluster {
 		},
 		SignOn:  func(api.Client, uint64) (<-chan api.Message, func()) { return nil, func() {} },
 		Clients: func() []api.Client { return nil },
-		Events: func(ctx context.Context, after server.Cursor) ([]server.Told, server.Cursor, error) {
+		Events: func(ctx context.Context, after server.Cursor) ([]server.EncodedEvent, server.Cursor, error) {
 			if after.Index >= 8 {
 				<-ctx.Done()
 				return nil, after, ctx.Err()
 			}
-			return append(server.Tell([]api.Event{{Index: 7, Kind: api.EventNode, Node: "n1", Text: "first"}}), server.Tell([]api.Event{{Index: 8, Kind: api.EventConfig, Text: "second"},
+			return append(server.EncodeEvents([]api.Event{{Index: 7, Kind: api.EventNode, Node: "n1", Text: "first"}}), server.EncodeEvents([]api.Event{{Index: 8, Kind: api.EventConfig, Text: "second"},
 				{Index: 8, Kind: api.EventNode, Node: "n2", Text: "third"}})...), server.Cursor{Index: 8}, nil
 		},
 		Input: func(_ context.Context, id string) (*api.DecisionInput, error) {

@@ -63,11 +63,11 @@ func (s *stage) wait(ctx context.Context, after uint64) (*command.State, error) 
 	}
 }
 
-func (s *stage) events(ctx context.Context, after server.Cursor) ([]server.Told, server.Cursor, error) {
+func (s *stage) events(ctx context.Context, after server.Cursor) ([]server.EncodedEvent, server.Cursor, error) {
 	for {
 		st, wake := s.now()
 		if after.Index > 0 && st.Index > after.Index {
-			return server.Tell([]api.Event{{Index: st.Index, Kind: api.EventConfig, Text: "changed"}}), server.Cursor{Index: st.Index}, nil
+			return server.EncodeEvents([]api.Event{{Index: st.Index, Kind: api.EventConfig, Text: "changed"}}), server.Cursor{Index: st.Index}, nil
 		}
 		after.Index = st.Index
 		select {
