@@ -50,7 +50,7 @@ test-services: build ## databases and web servers under Debian's agents on three
 	@.ci/services/run $(if $(SHORT),--short) $(SERVICES)
 
 # Released versions: each stays upgradable for good. Add the commit, and run .ci/release-state COMMIT.
-RELEASES = e06aad3
+RELEASES = e06aad3 f22d065
 
 test-web: build ## the page of "crm web" in a real Chromium, with three daemons on loopback; SHOTS=DIR leaves screenshots there
 	@SHOTS='$(SHOTS)' GO='$(GO)' sh .ci/web

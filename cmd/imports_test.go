@@ -75,6 +75,13 @@ var rules = []struct {
 	{[]string{"transport/", "agents/", "fencing/device", "crm/store/raftlog", "crm/audit"}, []string{"agents/runner"}, []string{module + "crm/daemon", module + "crm/node", module + "crm/node/controller", module + "crm/ui/shell"},
 		"what does I/O is wired by crm/daemon, and knows nothing of it"},
 	{[]string{"crm/"}, []string{"crm/daemon", "crm/lab", "crm/lab/simtest"}, []string{module + "crm/daemon"}, "crm/daemon alone knows all"},
+	{[]string{"crm/base/"}, nil, []string{module}, "the small leaves import nothing of ours"},
+	{[]string{"crm/", "membership", "membership/", "fencing", "fencing/", "agents", "agents/", "transport", "transport/"}, []string{"crm/ui/"}, []string{module + "crm/ui/"},
+		"front ends parse and print; nothing below them uses them"},
+	{[]string{"crm/"}, []string{"crm/ui/", "crm/lab", "crm/lab/", "crm/daemon", "crm/daemon/", "crm/admin/", "crm/api/server"}, []string{module + "crm/admin/"},
+		"what operators ask is called by the front ends, the API's server and the daemon, and stands on the API's client and editor"},
+	{[]string{"crm/"}, []string{"crm/ui/", "crm/lab", "crm/lab/", "crm/daemon", "crm/daemon/", "crm/admin/", "crm/node", "crm/node/"}, []string{module + "crm/node", module + "crm/node/"},
+		"the API, the store, the policy and the document know nothing of the node that uses them"},
 }
 
 // binaries say what a program must not be linked with, and why.

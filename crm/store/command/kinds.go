@@ -18,10 +18,11 @@ import (
 const (
 	Level1 uint32 = 1 // the first release
 	Level2 uint32 = 2
-	Level3 uint32 = 3
+	Level3 uint32 = 3 // the second release
+	Level4 uint32 = 4
 
 	// FeatureLevel is the newest level that this build can run.
-	FeatureLevel = Level3
+	FeatureLevel = Level4
 )
 
 // KindInfo is all that is to be said of a kind of entries in one place: a new kind is a constant, a body in Entry, and a
