@@ -316,9 +316,8 @@ func fieldReaders(t reflect.Type) (list []fieldReader) {
 
 // field is one of a struct.
 type field struct {
-	key      string // encoded
-	index    int
-	omission string // the options of its tag that say when it is left out
+	key   string // encoded
+	index int
 }
 
 // fieldsOf lists the fields of a struct in the order of their keys. The names are those that cbor.Marshal documents: by the tag cbor, else
@@ -345,7 +344,7 @@ func fieldsOf(t reflect.Type) []field {
 		if err != nil {
 			return nil
 		}
-		list = append(list, field{string(encoded), i, strings.Trim(strings.Replace(options, "keyasint", "", 1), ",")})
+		list = append(list, field{string(encoded), i})
 	}
 	slices.SortFunc(list, func(a, b field) int { return strings.Compare(a.key, b.key) })
 	return list

@@ -25,19 +25,3 @@ func (s *State) Cost(k Kind) time.Duration {
 	}
 	return entry
 }
-
-// encodedSize estimates the bytes of the encoded state. A buffer that doubles its way to megabytes costs as much as filling it.
-func (s *State) encodedSize() int {
-	const resource, history, operation = 720, 100, 540
-	if s.Document == nil {
-		return 0
-	}
-	size := resource * len(s.Document.Config.Resources)
-	for i := range s.Document.Status.Nodes {
-		list := s.Document.Status.Nodes[i].History
-		for k := range list {
-			size += history + operation*len(list[k].Operations)
-		}
-	}
-	return size
-}

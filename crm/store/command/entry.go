@@ -3,7 +3,6 @@ package command
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/fxamacker/cbor/v2"
@@ -272,18 +271,20 @@ func mustDec() cbor.DecMode {
 
 // Encode returns the wire form of an entry.
 func (e *Entry) Encode() ([]byte, error) {
-	data, err := encoded(e, writeEntryForm, 256)
+	data, err := encoded(e)
 	if err != nil {
 		return nil, fmt.Errorf("encode log entry of kind %d: %w", e.Kind, err)
 	}
 	return data, nil
 }
 
-// encoded is the format version followed by a value, which is expected to take about size bytes.
-func encoded(v any, write valueWriter, size int) ([]byte, error) {
-	w := writer{data: append(make([]byte, 0, size+1), entryVersion)}
-	write(&w, reflect.ValueOf(v))
-	return w.data, w.err
+// encoded is the format version followed by a value.
+func encoded(v any) ([]byte, error) {
+	data, err := encMode.Marshal(v)
+	if err != nil {
+		return nil, err
+	}
+	return append([]byte{entryVersion}, data...), nil
 }
 
 // Decode reads the wire form of an entry.
@@ -303,7 +304,7 @@ func Decode(data []byte) (*Entry, error) {
 
 // Encode returns the state as a snapshot. Equal states give equal bytes.
 func (s *State) Encode() ([]byte, error) {
-	data, err := encoded(s, writeStateForm, s.encodedSize())
+	data, err := encoded(s)
 	if err != nil {
 		return nil, fmt.Errorf("encode cluster state: %w", err)
 	}
