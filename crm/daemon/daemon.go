@@ -116,9 +116,6 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 	var group sync.WaitGroup
 	defer group.Wait()
 	defer cancel()
-	group.Go(func() {
-		tendMemory(ctx, func() bool { inst := p.current(); return inst != nil && inst.loop.votes.Load() })
-	})
 	failed := make(chan error, 3)
 	p.people.Ask = func(ctx context.Context, database, key string) (string, error) {
 		return p.client.Name(ctx, database, key)

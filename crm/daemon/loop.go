@@ -1,12 +1,10 @@
 package daemon
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -22,14 +20,12 @@ import (
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/node/alert"
 	"github.com/quorate/quorate/crm/node/controller"
-	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/fencing/watchdog"
 	"github.com/quorate/quorate/membership"
-	"github.com/quorate/quorate/transport/datagram"
 )
 
 // Bounds of the loop.
@@ -77,9 +73,8 @@ type loop struct {
 	quit        chan struct{} // closed when the loop has ended
 	failed      chan error    // has room for the one error that ends the loop
 
-	feed       func(until time.Duration)                               // lets the watchdog be fed; 0 = disarms it
-	byHand     func(agents.Result)                                     // takes the result of an operation by hand; must not block
-	admits     func(membership.NodeID, membership.LinkID, []byte) bool // whether a datagram that was held is a heartbeat for the node
+	feed       func(until time.Duration) // lets the watchdog be fed; 0 = disarms it
+	byHand     func(agents.Result)       // takes the result of an operation by hand; must not block
 	onDecision func(controller.DecisionRecord)
 	onAlerts   func(*cib.Configuration, []alert.Event) // must not block
 	onStart    func(*agents.Request)
@@ -96,11 +91,6 @@ type loop struct {
 	quorate     bool        // what the node said last of a leader with quorum
 	quorumSince time.Time   // and since when it says so
 	hasQuorum   atomic.Bool // quorate, for others
-	votes       atomic.Bool // this member has a vote
-
-	bystanders idleLearners
-	rest       rest
-	restedAt   uint64 // revision of the configuration that rest goes by
 
 	attributes groupCommit
 	resume     resumeMark
@@ -163,107 +153,48 @@ func (l *loop) Run(ctx context.Context) (err error) {
 	defer group.Wait()
 	defer cancel()
 
-	l.bystanders.send = l.sendRaft
-	procs := procs{busy: l.start}
-	timer, err := newAlarm()
-	if err != nil {
-		return err
-	}
-	group.Go(timer.Run)
-	defer timer.Close()
-	const unset = membership.Instant(-1)
-	due := unset // for which the timer is set
+	timer := time.NewTimer(time.Minute)
+	defer timer.Stop()
 	for {
 		if err := l.output(ctx, &group, saves); err != nil {
 			return err
 		}
 		now := l.now()
-		tick := min(l.n.NextTick(), now.Add(time.Minute))
-		if l.bystanders.due != 0 {
-			tick = min(tick, l.bystanders.due)
-		}
-		if next := l.rest.sleep(now, tick, l.quorate); next != due {
-			due = next
-			if err := timer.Reset(next.Sub(now)); err != nil {
-				return err
-			}
-		}
+		timer.Reset(min(l.n.NextTick(), now.Add(time.Minute)).Sub(now))
 		select {
 		case <-ctx.Done():
 			return nil
 		case err := <-l.failed:
 			return err
 		case f := <-l.in:
-			l.heldHeartbeats()
 			f()
-			inputs := 1
-			for range batch {
-				select {
-				case f := <-l.in:
-					f()
-					inputs++
-					continue
-				default:
-				}
-				break
-			}
-			procs.took(inputs, time.Now())
+			l.drain()
 			if l.now() >= l.n.NextTick() {
 				l.n.Tick(l.now(), time.Now())
 			}
 		case <-timer.C:
-			due = unset
-			l.heldHeartbeats()
-			procs.took(0, time.Now())
-			if l.now() >= tick {
-				l.n.Tick(l.now(), time.Now())
-			}
+			l.n.Tick(l.now(), time.Now())
+		}
+	}
+}
+
+// drain takes the inputs that wait, up to a batch, so that the node knows of them before it acts on the time.
+func (l *loop) drain() {
+	for range batch {
+		select {
+		case f := <-l.in:
+			f()
+		default:
+			return
 		}
 	}
 }
 
 // heartbeat gives one to the node.
-func (l *loop) heartbeat(at membership.Instant, wall time.Time, from membership.NodeID, link membership.LinkID, payload []byte) {
-	l.rest.hears(from, link, at)
-	if err := l.n.HeartbeatReceived(at, wall, from, link, payload); err != nil {
+func (l *loop) heartbeat(from membership.NodeID, link membership.LinkID, payload []byte) {
+	if err := l.n.HeartbeatReceived(l.now(), time.Now(), from, link, payload); err != nil {
 		l.hc.Warn("heartbeat", "peer", int(from), "error", err)
 	}
-}
-
-// heldHeartbeats gives the node those that came while the loop rested.
-func (l *loop) heldHeartbeats() {
-	now, wall := l.now(), time.Now()
-	l.rest.wake(now, wall, func(d *datagram.Datagram, at membership.Instant) {
-		if l.admits(d.From, d.Link, d.Payload) {
-			l.heartbeat(at, wall.Add(at.Sub(now)), d.From, d.Link, bytes.Clone(d.Payload))
-		}
-	})
-}
-
-func (l *loop) sendRaft(m *raftpb.Message) {
-	if err := l.net.Raft(m); err != nil {
-		l.n.Unreachable(l.now(), membership.RaftID(m.GetTo()))
-	}
-}
-
-// atWork reports whether this node leads bystanders, and has a decision or a transition under way.
-func (l *loop) atWork() bool {
-	return len(l.bystanders.members) > 0 && l.n.Leader() != nil && !l.n.Leader().Idle()
-}
-
-// resize takes over members and timings for what spares a large cluster work.
-func (l *loop) resize() {
-	s, members := l.n.State(), l.n.Members()
-	l.restedAt = s.Revision
-	l.bystanders.configure(s, members.Learners)
-	var interval time.Duration // none where all vote
-	if len(members.Learners) > 0 && s.Document != nil {
-		if t, _, err := timing.Of(s.Document); err == nil {
-			interval = t.Interval
-		}
-	}
-	l.votes.Store(!slices.Contains(members.Learners, l.n.Hello().ID))
-	l.rest.configure(interval, l.votes.Load(), len(members.Voters), len(members.Voters)+len(members.Learners))
 }
 
 // saver writes what raft wants saved. It has a goroutine of its own, so that heartbeats go on during an fsync.
@@ -298,7 +229,6 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		l.quorate, l.quorumSince = q, time.Now().UTC()
 		l.hasQuorum.Store(q)
 	}
-	l.bystanders.work(l.now(), l.atWork())
 	for l.n.HasReady() {
 		out := l.n.Ready()
 		if err := l.mark(out.Err != nil); err != nil {
@@ -331,11 +261,10 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		for _, r := range out.Routes {
 			l.net.Route(r)
 		}
-		if l.bystanders.work(l.now(), l.atWork()); out.StateChanged && l.bystanders.busy {
-			l.bystanders.dispatched(l.now(), l.n.State().Pending)
-		}
 		for _, m := range out.Messages {
-			l.bystanders.pass(l.now(), m)
+			if err := l.net.Raft(m); err != nil {
+				l.n.Unreachable(l.now(), membership.RaftID(m.GetTo()))
+			}
 		}
 		for _, m := range out.Snapshots {
 			to := m.To
@@ -348,7 +277,6 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		}
 		if s := out.Snapshot; s != nil {
 			group.Go(func() {
-				wakeMonitor()
 				data, err := s.State.Encode()
 				if err != nil {
 					l.hc.Error("encode snapshot", "index", s.Index, "error", err)
@@ -358,7 +286,6 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		}
 		if q := out.Question; q != nil {
 			group.Go(func() {
-				wakeMonitor()
 				began := time.Now()
 				a := q.Answer(l.decide)
 				if l.onAnswer != nil {
@@ -431,9 +358,6 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 				l.deferred = now
 				l.onDeferred(now[0], list)
 			}
-		}
-		if out.MembersChanged || l.n.State().Revision != l.restedAt {
-			l.resize()
 		}
 		if out.MembersChanged {
 			l.net.MembersChanged(l.n.State())

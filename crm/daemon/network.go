@@ -95,7 +95,6 @@ func newNetwork(d *instance, known layout) (*network, error) {
 	if n.hub, err = datagram.NewHub(datagram.HubConfig{Local: d.id.ID, Now: d.loop.now, Receive: n.receive}); err != nil {
 		return nil, err
 	}
-	d.loop.rest.holder, d.loop.admits = n.hub, n.admits
 	n.stream, err = stream.New(stream.Config{
 		Cluster: d.id.Cluster, Node: d.id.ID,
 		Hello: func() stream.Hello {
@@ -403,7 +402,6 @@ func (n *network) event(e stream.Event) {
 				}
 			}
 			d.loop.n.Runs(e.Node, max(e.Hello.Feature, command.Level1))
-			d.loop.rest.stir(d.loop.now())
 			d.loop.n.StreamUp(d.loop.now(), e.Node, e.Link)
 		})
 	case stream.PeerDown:
@@ -555,7 +553,6 @@ func (n *network) step(from membership.NodeID, m *raftpb.Message, state *command
 	}
 	n.d.loop.post(func() {
 		l := n.d.loop
-		l.bystanders.received(l.now(), m)
 		var err error
 		if state == nil {
 			err = l.n.Raft(l.now(), time.Now(), m)
@@ -593,7 +590,7 @@ func (n *network) receive(from membership.NodeID, link membership.LinkID, payloa
 	data := bytes.Clone(payload)
 	l := n.d.loop
 	select {
-	case l.in <- func() { l.heartbeat(l.now(), time.Now(), from, link, data) }:
+	case l.in <- func() { l.heartbeat(from, link, data) }:
 	default: // the loop is behind: a heartbeat more or less does not matter
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"os/signal"
 	"os/user"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -99,8 +98,6 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if err := checkDisk(p.Var, freeSpace); err != nil {
 		return err
 	}
-	// This process waits for its children. More processors would only have more threads woken each time.
-	runtime.GOMAXPROCS(1)
 	// No run waits for the disk or fails with it: its record is queued, and its journal is in memory.
 	records := &audit.Queue{}
 	launcher, err := subprocess.New(subprocess.Config{Journal: filepath.Join(p.Run, "runs"), FormerJournal: filepath.Join(p.runnerDir(), "runs"), CgroupName: p.group(), Asker: cred,
@@ -175,7 +172,6 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		}
 	})
 	group.Go(func() { watchFiles(ctx, p, newWatch(p, cfg, launcher), auditLog, log.Named("files")) })
-	group.Go(func() { tendMemory(ctx, func() bool { return false }) })
 	if keeper != nil {
 		group.Go(func() { keeper.Run(ctx) })
 		if cfg.Watchdog.Disk != "" {
@@ -234,7 +230,7 @@ func nodeEnvironment(o Options) []string {
 	if o.Root != "" {
 		env = append(env, "QUORATE_ROOT="+o.Root)
 	}
-	for _, name := range []string{"GOMAXPROCS", "GOTRACEBACK"} {
+	for _, name := range []string{"GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK"} {
 		if v, ok := os.LookupEnv(name); ok {
 			env = append(env, name+"="+v)
 		}

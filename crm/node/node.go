@@ -153,6 +153,8 @@ type Node struct {
 	mem   members
 	votes votes
 
+	learners idleLearners
+
 	leader *controller.Leader // nil while this node does not lead
 	damped attribute.Timers   // while this node leads
 	member *controller.Member
@@ -306,6 +308,9 @@ func (n *Node) NextTick() membership.Instant {
 	if n.gatherUntil != 0 {
 		next = min(next, n.gatherUntil)
 	}
+	if n.learners.due != 0 {
+		next = min(next, n.learners.due)
+	}
 	if n.retryAt != 0 {
 		next = min(next, n.retryAt)
 	}
@@ -384,6 +389,7 @@ func (n *Node) Ready() Output {
 	n.mem.events()
 	out := n.out
 	n.out = Output{}
+	n.batchForLearners(&out)
 	if out.Save != nil {
 		n.self.save(true)
 	}
@@ -394,7 +400,7 @@ func (n *Node) Ready() Output {
 func (n *Node) HasReady() bool {
 	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
 		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
-		n.mem.core.HasReady()
+		n.mem.core.HasReady() || n.learnersReady()
 }
 
 // retryAfter is the time after which a proposal that was dropped is made again. While leadership is handed over

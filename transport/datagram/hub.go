@@ -47,7 +47,6 @@ type Hub struct {
 	peers map[membership.NodeID]*peerState
 
 	sockets [membership.MaxLinks]atomic.Pointer[Socket]
-	held    *held // belongs to the caller of Collect
 }
 
 // routes is what the receiving goroutines look up. It is never changed, only replaced.

@@ -326,20 +326,6 @@ func TestSocket_Close(t *testing.T) {
 	}
 }
 
-func TestHub_NoAllocation(t *testing.T) {
-	a, b := newStation(t, 1, "127.0.0.1:0"), newStation(t, 2, "127.0.0.1:0")
-	connect(t, a, b, 1, 2)
-	payload := make([]byte, 200)
-	if n := testing.AllocsPerRun(200, func() {
-		if err := a.Send(2, 0, payload); err != nil {
-			t.Fatal(err)
-		}
-	}); n > 1 {
-		// The receiver of the test makes one string for each datagram.
-		t.Errorf("Send() allocates %v times, want 0", n)
-	}
-}
-
 func BenchmarkHub(b *testing.B) {
 	x, y := newStation(b, 1, "127.0.0.1:0"), newStation(b, 2, "127.0.0.1:0")
 	done := make(chan struct{}, 1)

@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
-	"runtime"
+	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"syscall"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -20,8 +17,6 @@ import (
 )
 
 const (
-	// batchSize is how many packets one system call takes. Floods of forged packets cost one call for this many.
-	batchSize = 32
 	// receiveBuffer asks the system for room for some thousand packets, so that heartbeats survive a stall of the process.
 	receiveBuffer = 1 << 20
 	// trafficClass marks the packets as network control (DSCP CS6, RFC 4594, 3.1), so that switches and the
@@ -29,11 +24,10 @@ const (
 	trafficClass = 0xc0
 )
 
-// target is an address in the forms that look-up and sending need. Its raw form is only read after newTarget.
+// target is an address in the forms that look-up and sending need.
 type target struct {
 	addr netip.AddrPort // canonical: no zone, IPv4 not mapped
-	raw  unix.RawSockaddrInet6
-	size uint32
+	raw  unix.Sockaddr  // is written to by each send, so the lock of its peer guards it
 }
 
 func canonical(a netip.AddrPort) netip.AddrPort {
@@ -47,15 +41,11 @@ func newTarget(a netip.AddrPort) (*target, error) {
 	}
 	t := &target{addr: canonical(a)}
 	if addr.Is4() {
-		raw := (*unix.RawSockaddrInet4)(unsafe.Pointer(&t.raw))
-		raw.Family, raw.Addr = unix.AF_INET, addr.As4()
-		putPort(&raw.Port, a.Port())
-		t.size = unix.SizeofSockaddrInet4
+		t.raw = &unix.SockaddrInet4{Addr: addr.As4(), Port: int(a.Port())}
 		return t, nil
 	}
-	t.raw.Family, t.raw.Addr = unix.AF_INET6, addr.As16()
-	putPort(&t.raw.Port, a.Port())
-	t.size = unix.SizeofSockaddrInet6
+	raw := &unix.SockaddrInet6{Addr: addr.As16(), Port: int(a.Port())}
+	t.raw = raw
 	if z := addr.Zone(); z != "" {
 		n, err := strconv.ParseUint(z, 10, 32)
 		if err != nil {
@@ -65,44 +55,20 @@ func newTarget(a netip.AddrPort) (*target, error) {
 			}
 			n = uint64(ifi.Index)
 		}
-		t.raw.Scope_id = uint32(n)
+		raw.ZoneId = uint32(n)
 	}
 	return t, nil
 }
 
-// putPort and getPort convert the port of a raw address, which is in network order whatever the order of the machine.
-func putPort(p *uint16, port uint16) {
-	b := (*[2]byte)(unsafe.Pointer(p))
-	b[0], b[1] = byte(port>>8), byte(port)
-}
-
-func getPort(p *uint16) uint16 {
-	b := (*[2]byte)(unsafe.Pointer(p))
-	return uint16(b[0])<<8 | uint16(b[1])
-}
-
-// Socket is the UDP socket of one link. It is not among the files that the Go runtime waits for: the runtime would be
-// woken after each packet sent, too, when its memory is free again. It waits for an epoll instance instead that
-// looks only for packets to receive.
+// Socket is the UDP socket of one link.
 type Socket struct {
-	hub   *Hub
-	link  membership.LinkID
-	addr  netip.AddrPort
-	file  *os.File // the socket
-	raw   syscall.RawConn
-	ready *os.File // the epoll instance
-	held  bool     // belongs to the caller of Hold
+	hub  *Hub
+	link membership.LinkID
+	addr netip.AddrPort
+	conn *net.UDPConn
+	raw  syscall.RawConn
 
-	closed   atomic.Bool
 	counters [numReasons]atomic.Uint64
-
-	sendMu sync.Mutex // guards the out fields, through which sendOne gets and gives its values
-	out    struct {
-		packet []byte
-		to     *target
-		err    error
-	}
-	sendOne func(fd uintptr) bool
 }
 
 // Listen opens the socket of a link at an address of this node. The port may be 0 in tests. The self-test comes first. Run must be
@@ -121,73 +87,32 @@ func (h *Hub) Listen(link membership.LinkID, at netip.AddrPort) (*Socket, error)
 	if err != nil {
 		return nil, fmt.Errorf("open a datagram socket on link %d: %w", link, err)
 	}
-	s := &Socket{hub: h, link: link, addr: conn.LocalAddr().(*net.UDPAddr).AddrPort()}
-	err = s.take(conn)
-	_ = conn.Close()
-	if err != nil {
+	s := &Socket{hub: h, link: link, addr: conn.LocalAddr().(*net.UDPAddr).AddrPort(), conn: conn}
+	if err := s.configure(); err != nil {
+		_ = conn.Close()
 		return nil, fmt.Errorf("open a datagram socket on link %d: %w", link, err)
 	}
-	s.sendOne = func(fd uintptr) bool {
-		_, _, e := syscall.RawSyscall6(unix.SYS_SENDTO, fd, uintptr(unsafe.Pointer(unsafe.SliceData(s.out.packet))), uintptr(len(s.out.packet)),
-			unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL, uintptr(unsafe.Pointer(&s.out.to.raw)), uintptr(s.out.to.size))
-		s.out.err = nil
-		if e != 0 {
-			s.out.err = e
-		}
-		return true
-	}
 	if !h.sockets[link].CompareAndSwap(nil, s) {
-		s.closeFiles()
+		_ = conn.Close()
 		return nil, fmt.Errorf("open a datagram socket: link %d has one already", link)
 	}
 	return s, nil
 }
 
-// take makes the socket of the connection its own and prepares to wait for packets.
-func (s *Socket) take(conn *net.UDPConn) error {
-	raw, err := conn.SyscallConn()
-	if err != nil {
-		return err
-	}
-	fd := -1
-	var opt error
-	if err := raw.Control(func(of uintptr) { fd, opt = unix.FcntlInt(of, unix.F_DUPFD_CLOEXEC, 0) }); err != nil || opt != nil {
-		return errors.Join(err, opt)
-	}
-	// A file that may block is left alone by the runtime. All calls ask not to wait.
-	opt = unix.SetNonblock(fd, false)
-	s.file = os.NewFile(uintptr(fd), "datagram socket")
-	if opt == nil {
-		opt = s.configure(fd)
-	}
-	if opt == nil {
-		s.raw, opt = s.file.SyscallConn()
-	}
-	if opt != nil {
-		_ = s.file.Close()
-		return opt
-	}
-	ep, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
-	if err != nil {
-		_ = s.file.Close()
-		return err
-	}
-	// This one is left to the runtime.
-	err = errors.Join(unix.EpollCtl(ep, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN}), unix.SetNonblock(ep, true))
-	s.ready = os.NewFile(uintptr(ep), "readiness of a datagram socket")
-	if err != nil {
-		s.closeFiles()
-	}
-	return err
-}
-
-func (s *Socket) configure(fd int) error {
+func (s *Socket) configure() (err error) {
 	// The size of the buffer is a wish; the system cuts it to its own limit.
-	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF, receiveBuffer)
-	if s.addr.Addr().Unmap().Is4() {
-		return unix.SetsockoptInt(fd, unix.IPPROTO_IP, unix.IP_TOS, trafficClass)
+	_ = s.conn.SetReadBuffer(receiveBuffer)
+	s.raw, err = s.conn.SyscallConn()
+	if err != nil {
+		return err
 	}
-	return unix.SetsockoptInt(fd, unix.IPPROTO_IPV6, unix.IPV6_TCLASS, trafficClass)
+	level, option := unix.IPPROTO_IPV6, unix.IPV6_TCLASS
+	if s.addr.Addr().Unmap().Is4() {
+		level, option = unix.IPPROTO_IP, unix.IP_TOS
+	}
+	var setErr error
+	err = s.raw.Control(func(fd uintptr) { setErr = unix.SetsockoptInt(int(fd), level, option, trafficClass) })
+	return errors.Join(err, setErr)
 }
 
 // Addr returns the address that the socket is bound to.
@@ -208,74 +133,19 @@ func (s *Socket) Counters() Counters {
 // Close closes the socket. A Run that goes on returns; more calls do nothing.
 func (s *Socket) Close() error {
 	s.hub.sockets[s.link].CompareAndSwap(s, nil)
-	s.closed.Store(true)
-	s.closeFiles()
+	_ = s.conn.Close()
 	return nil
 }
 
-func (s *Socket) closeFiles() {
-	_ = s.ready.Close()
-	_ = s.file.Close()
-}
-
+// send never waits. The connection's own Write would while the send buffer is full, as it is when packets queue up
+// for a neighbour that does not answer, and so hold up the heartbeats on all other links.
 func (s *Socket) send(packet []byte, to *target) error {
-	s.sendMu.Lock()
-	defer s.sendMu.Unlock()
-	s.out.packet, s.out.to = packet, to
-	if err := s.raw.Write(s.sendOne); err != nil {
-		return err
-	}
-	return s.out.err
-}
-
-type mmsghdr struct {
-	hdr unix.Msghdr
-	n   uint32
-}
-
-// batch holds what recvmmsg needs. One more byte than the largest packet tells a longer one apart.
-type batch struct {
-	headers [batchSize]mmsghdr
-	vectors [batchSize]unix.Iovec
-	names   [batchSize]unix.RawSockaddrAny
-	buffers [batchSize][MaxPacket + 1]byte
-}
-
-func newBatch() *batch {
-	b := new(batch)
-	for i := range b.headers {
-		b.vectors[i].Base = &b.buffers[i][0]
-		b.vectors[i].SetLen(len(b.buffers[i]))
-		h := &b.headers[i].hdr
-		h.Name = (*byte)(unsafe.Pointer(&b.names[i]))
-		h.Iov = &b.vectors[i]
-		h.SetIovlen(1)
-	}
-	return b
-}
-
-// read takes as many packets as there are, without waiting. Since it never waits, the scheduler is not told of the call,
-// here as in sendOne: it would wake the thread that looks for calls that take long, which costs more than the call.
-func (b *batch) read(fd uintptr) (int, syscall.Errno) {
-	for i := range b.headers {
-		b.headers[i].hdr.Namelen = unix.SizeofSockaddrAny
-	}
-	n, _, e := syscall.RawSyscall6(unix.SYS_RECVMMSG, fd, uintptr(unsafe.Pointer(&b.headers[0])), batchSize, unix.MSG_DONTWAIT, 0, 0)
-	runtime.KeepAlive(b)
-	return int(n), e
-}
-
-func (b *batch) packet(i int) (netip.AddrPort, []byte) {
-	var from netip.AddrPort
-	switch b.names[i].Addr.Family {
-	case unix.AF_INET:
-		raw := (*unix.RawSockaddrInet4)(unsafe.Pointer(&b.names[i]))
-		from = netip.AddrPortFrom(netip.AddrFrom4(raw.Addr), getPort(&raw.Port))
-	case unix.AF_INET6:
-		raw := (*unix.RawSockaddrInet6)(unsafe.Pointer(&b.names[i]))
-		from = netip.AddrPortFrom(netip.AddrFrom16(raw.Addr).Unmap(), getPort(&raw.Port))
-	}
-	return from, b.buffers[i][:min(int(b.headers[i].n), MaxPacket+1)]
+	var sendErr error
+	err := s.raw.Write(func(fd uintptr) (done bool) {
+		sendErr = unix.Sendto(int(fd), packet, unix.MSG_DONTWAIT|unix.MSG_NOSIGNAL, to.raw)
+		return true
+	})
+	return errors.Join(err, sendErr)
 }
 
 // Run receives until ctx ends, then closes the socket and returns nil, or returns the error that ended it.
@@ -283,43 +153,23 @@ func (s *Socket) Run(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { _ = s.Close() })
 	defer stop()
 	defer func() { _ = s.Close() }()
-	b := newBatch()
-	var n int
-	var errno syscall.Errno
-	take := func(fd uintptr) { n, errno = b.read(fd) }
-	var failed error
-	// Called when there may be packets; false waits for more. It leaves the epoll instance alone, which tells of
-	// each packet anew, also of one that comes while others are handled.
-	read := func(uintptr) (end bool) {
-		for n = batchSize; n == batchSize; {
-			if failed = s.raw.Control(take); failed != nil {
-				return true
-			}
-			switch errno {
-			case 0:
-			case syscall.EAGAIN:
-				return false
-			case syscall.EINTR, syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.ENOBUFS, syscall.ENOMEM:
-				// They concern an earlier send, or a moment; the socket goes on.
-				n = batchSize
-				continue
-			default:
-				failed = errno
-				return true
-			}
-			for i := range n {
-				from, packet := b.packet(i)
-				s.counters[s.hub.receive(s.link, from, packet)].Add(1)
-			}
+	buffer := make([]byte, MaxPacket+1) // one more byte than the largest packet tells a longer one apart
+	for {
+		n, from, err := s.conn.ReadFromUDPAddrPort(buffer)
+		switch {
+		case err == nil:
+			s.counters[s.hub.receive(s.link, canonical(from), buffer[:n])].Add(1)
+		case errors.Is(err, net.ErrClosed):
+			return nil
+		case !temporary(err):
+			return fmt.Errorf("receive on link %d: %w", s.link, err)
 		}
-		return false // fewer than there was room for: that was all
 	}
-	ready, err := s.ready.SyscallConn()
-	if err == nil {
-		err = errors.Join(ready.Read(read), failed)
-	}
-	if s.closed.Load() {
-		return nil
-	}
-	return fmt.Errorf("receive on link %d: %w", s.link, err)
+}
+
+// temporary reports whether an error of receiving concerns an earlier send or a moment, so that the socket goes on.
+func temporary(err error) bool {
+	var errno syscall.Errno
+	passing := []syscall.Errno{syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.ENETUNREACH, syscall.ENOBUFS, syscall.ENOMEM}
+	return errors.As(err, &errno) && slices.Contains(passing, errno)
 }

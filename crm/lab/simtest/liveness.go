@@ -57,6 +57,9 @@ func (c *checker) liveness() {
 // largestCore finds the core with the most members; 0 = there is none.
 func (c *checker) largestCore() (best uint, lives [8]int) {
 	w := c.w
+	if len(w.machines) > len(lives) { // all subsets are tried, so I19 is for small clusters
+		return 0, lives
+	}
 	if w.net.loss+w.net.late > 0 || w.net.delay != usualDelay {
 		return 0, lives
 	}

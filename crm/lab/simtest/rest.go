@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/membership/quorum"
 )
 
 // settle runs until the cluster has been at rest for a while.
@@ -127,7 +128,7 @@ func (w *world) unrest() string {
 				return x.name + " is not online in the document of " + m.name
 			}
 		}
-		if got := len(p.n.Members().Voters); got != w.votesAtRest() {
+		if got := len(p.n.Members().Voters); got != min(w.votesAtRest(), quorum.MaxVoters) {
 			return fmt.Sprintf("%d of %d nodes vote", got, len(w.machines))
 		}
 		if why := w.unseen(p); why != "" {

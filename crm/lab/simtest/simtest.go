@@ -54,7 +54,7 @@ import (
 // Config of a run. The zero value of a field is what its comment says.
 type Config struct {
 	Seed  uint64
-	Nodes int // 2, 3 or 5; 0 = 3 or 5 by the seed
+	Nodes int // 2 or more; 0 = 3 or 5 by the seed
 	// Faults is how long faults are injected; 0 = none. Settle bounds the time that the cluster gets afterwards.
 	Faults, Settle time.Duration
 	// Long, when not 0, is a time with single faults minutes apart; those of Faults come as a storm somewhere in it.

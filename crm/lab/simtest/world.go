@@ -136,7 +136,7 @@ func (w *world) run(until time.Duration) bool {
 		if w.burst++; e.at-w.burstAt > burstLength {
 			w.burst, w.burstAt = 0, e.at
 		}
-		if w.burst > maxBurst {
+		if eights := max(1, len(w.machines)/8); w.burst > maxBurst*eights*eights { // each talks to each
 			w.violate("contract", "%d events within %v: a storm", w.burst, burstLength)
 			return false
 		}

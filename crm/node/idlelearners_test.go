@@ -1,4 +1,4 @@
-package daemon
+package node
 
 import (
 	"fmt"
@@ -11,15 +11,15 @@ import (
 	"github.com/quorate/quorate/membership"
 )
 
-func TestBystanders(t *testing.T) {
+func TestIdleLearners(t *testing.T) {
 	s := &command.State{}
 	var learners []membership.RaftID
 	for id := uint64(2); id < 20; id++ {
 		s.Members = append(s.Members, command.Member{Name: fmt.Sprint("n", id), NodeID: uint16(id), RaftID: id, Online: id != 19})
 		learners = append(learners, membership.RaftID(id))
 	}
-	var sent []uint64 // the tens are the receiver
-	b := idleLearners{send: func(m *raftpb.Message) { sent = append(sent, m.GetIndex()) }}
+	var b idleLearners
+	// A message is known by a number, whose tens are the receiver.
 	pass := func(kind raftpb.MessageType, numbers ...uint64) {
 		for _, n := range numbers {
 			b.pass(0, &raftpb.Message{Type: &kind, To: new(n / 10), Index: &n})
@@ -27,10 +27,14 @@ func TestBystanders(t *testing.T) {
 	}
 	expect := func(what string, want ...uint64) {
 		t.Helper()
+		var sent []uint64
+		for _, m := range b.released {
+			sent = append(sent, m.GetIndex())
+		}
 		if !slices.Equal(sent, want) {
 			t.Errorf("%s: sent %v, want %v", what, sent, want)
 		}
-		sent = nil
+		b.released = nil
 	}
 	b.configure(s, learners)
 	pass(raftpb.MsgApp, 20)
@@ -48,9 +52,9 @@ func TestBystanders(t *testing.T) {
 	expect("a read", 50, 51)
 	b.configure(s, slices.Delete(learners, 4, 5))
 	expect("a new voter", 60)
-	b.work(membership.Instant(bystanderLag-1), true)
+	b.work(membership.Instant(learnerLag-1), true)
 	expect("not yet")
-	b.work(membership.Instant(bystanderLag), true)
+	b.work(membership.Instant(learnerLag), true)
 	expect("the time is up", 21, 22)
 	pass(raftpb.MsgApp, 23)
 	b.work(0, false)
