@@ -10,9 +10,6 @@ VERSION     ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo 
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 LDFLAGS      = -s -w -X github.com/quorate/quorate/crm/base/version.Version=$(VERSION)
 export CGO_ENABLED = 0
-# crm has an entry point of its own where package early is built with one.
-EARLY        = github.com/quorate/quorate/crm/ui/compat/early
-ENTRY        = $(shell CGO_ENABLED=0 $(GO) list -f '{{if .SFiles}}-E $(EARLY).entry{{end}}' $(EARLY))
 
 # Names under which crm answers as the tools that agents and administrators know.
 COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quorumtool crm_attribute crm_diff crm_error crm_failcount crm_master crm_mon crm_node crm_report crm_resource crm_rule crm_shadow \
@@ -27,9 +24,8 @@ help: ## show this list
 
 build: ## bin/quorated, bin/crm and the compatibility names
 	@mkdir -p bin
-	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -ldflags './cmd/crm=$(LDFLAGS) $(ENTRY)' -o bin/ ./cmd/...
+	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 	@for n in $(COMPAT); do ln -sf crm bin/$$n; done
-	@QUORATE_SOCKET=bin/none bin/attrd_updater -n a -U 1 2>/dev/null; [ $$? -lt 128 ] || { echo 'the entry point of crm fails with this Go: make build ENTRY='; exit 1; }
 	@bin/crm --manuals bin/man && cp docs/dist/quorated.8 bin/man/
 
 demo: build ## three nodes on loopback, a failover to watch (no root, under a minute); KEEP=1 leaves it running

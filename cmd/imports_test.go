@@ -20,6 +20,8 @@ type listed struct {
 	Doc        string
 	Imports    []string
 	Deps       []string
+
+	SFiles, IgnoredOtherFiles []string
 }
 
 func list(t *testing.T) []listed {
@@ -27,7 +29,7 @@ func list(t *testing.T) []listed {
 	if _, err := exec.LookPath("go"); err != nil {
 		t.Skip("the go command is not there")
 	}
-	cmd := exec.Command("go", "list", "-json=ImportPath,Name,Doc,Imports,Deps", "../...")
+	cmd := exec.Command("go", "list", "-json=ImportPath,Name,Doc,Imports,Deps,SFiles,IgnoredOtherFiles", "../...")
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
@@ -65,8 +67,8 @@ var rules = []struct {
 	{pure, nil, []string{"net", "net/http", "os", "os/exec", "os/signal", "sync/atomic", "crypto/rand", "math/rand", "github.com/hashicorp/go-hclog", "log", "log/slog"},
 		"a pure package has no clock, I/O, lock, logger or chance of its own"},
 	{pure, []string{"crm/policy/generate"}, []string{"math/rand/v2"}, "a pure package has no chance of its own; the generator of documents takes a seed"},
-	{[]string{"crm/", "membership", "membership/", "fencing", "fencing/", "agents", "agents/", "transport", "transport/", "cmd/"}, []string{"agents/subprocess", "crm/lab", "crm/ui/shell", "crm/helper"}, []string{"os/exec"},
-		"programs are started by agents/subprocess, the lab, crm/helper, and the shell (editor, pager, dot, and agents that are tried without the cluster)"},
+	{[]string{"crm/", "membership", "membership/", "fencing", "fencing/", "agents", "agents/", "transport", "transport/", "cmd/"}, []string{"agents/subprocess", "crm/lab", "crm/ui/shell"}, []string{"os/exec"},
+		"programs are started by agents/subprocess, the lab, and the shell (editor, pager, dot, and agents that are tried without the cluster)"},
 	{[]string{"crm/rule", "crm/rule/"}, nil, []string{module + "crm/cib", module + "crm/policy"}, "rules are below the document"},
 	{[]string{"crm/cib", "crm/cib/"}, nil, []string{module + "crm/policy", module + "crm/store/command", module + "membership"}, "the document knows nothing of those who use it"},
 	{[]string{"membership", "membership/"}, nil, []string{module + "crm/cib", module + "crm/store/command"}, "membership and the document do not know each other"},
@@ -92,7 +94,6 @@ var binaries = []struct {
 }{
 	{"cmd/crm", []string{"go.etcd.io/raft/v3", "go.etcd.io/bbolt", module + "crm/node/controller", module + "crm/node", module + "crm/store/replica", module + "crm/store/raftlog", module + "crm/daemon",
 		module + "transport/datagram", module + "transport/stream", module + "agents/subprocess"}, "the client side has nothing of the daemon in it"},
-	{"cmd/crm", []string{"net/http", "crypto/tls", "crypto/x509"}, "crm starts anew for each command, and these cost a process more than what it does"},
 	{"cmd/quorated", []string{module + "crm/ui/shell", module + "crm/ui/compat", module + "crm/lab"}, "the daemon has nothing of the shell or the lab in it"},
 }
 

@@ -1,5 +1,4 @@
-// Command quorate-web serves the web page and the metrics of a cluster, and carries what goes over TLS. "crm" starts it: it is a program of its own,
-// because crm starts anew for each command, and net/http would cost each of them more than what it does.
+// Command quorate-web serves the web page and the metrics of a cluster, and forwards the audit log. "crm" starts it.
 package main
 
 import (
@@ -70,7 +69,7 @@ func main() {
 				},
 			},
 			{
-				Name: "connect", Hidden: true, Usage: "carry one connection of \"crm --host\" between its standard streams and a node", ArgsUsage: "HOST",
+				Name: "connect", Hidden: true, Usage: "for the crm of an earlier release: carry one connection between its standard streams and a node", ArgsUsage: "HOST",
 				Action: func(c *cli.Context) error { return remote.Carry(ctx, c.Args().First(), os.Getenv, os.Stdin, os.Stdout) },
 			},
 			{

@@ -9,12 +9,12 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -28,12 +28,10 @@ import (
 
 // Client talks to the daemon of one node.
 type Client struct {
-	socket   string
-	dial     func(ctx context.Context) (net.Conn, error) // nil = socket is connected to
-	patience time.Duration                               // see answerTime
-
-	mu   sync.Mutex // guards what follows
-	idle []*conn    // connections without a request, the one used last at the end
+	socket    string // or the name of where NewThrough connects to
+	remote    bool   // it was made by NewThrough
+	transport *http.Transport
+	timeout   time.Duration // see answerTime
 }
 
 // Error is an answer that is not a success.
@@ -71,12 +69,15 @@ func Socket(getenv func(string) string) string {
 }
 
 // New returns a client of the daemon behind the unix socket.
-func New(socket string) *Client { return &Client{socket: socket, patience: answerTime} }
+func New(socket string) *Client {
+	dial := func(ctx context.Context) (net.Conn, error) { return dialSocket(ctx, socket) }
+	return &Client{socket: socket, transport: newTransport(dial), timeout: answerTime}
+}
 
 // NewThrough returns a client of the daemon that dial connects to; name says in errors where that is. Package remote has one for daemons of
 // other machines.
 func NewThrough(name string, dial func(ctx context.Context) (net.Conn, error)) *Client {
-	return &Client{socket: name, dial: dial, patience: answerTime}
+	return &Client{socket: name, remote: true, transport: newTransport(dial), timeout: answerTime}
 }
 
 // checkServer refuses a socket that somebody else than root or the caller listens on: a squatter must not be
@@ -120,22 +121,22 @@ func (c *Client) do(ctx context.Context, method, path string, body, reply any) e
 // Outcome reads the answer to a request that was sent on the connection by other means, and closes it.
 func (c *Client) Outcome(ctx context.Context, asked net.Conn) error {
 	defer asked.Close()
-	res, err := c.talk(ctx, &conn{Conn: asked, in: bufio.NewReader(asked)}, nil)
+	stop := context.AfterFunc(ctx, func() { _ = asked.Close() })
+	defer stop()
+	res, err := http.ReadResponse(bufio.NewReader(asked), nil)
 	if err != nil {
 		return c.unreachable(ended(ctx, err))
 	}
-	res.keep = false
 	return c.read(ctx, res, nil)
 }
 
 // read takes the body of an answer.
-func (c *Client) read(ctx context.Context, res *response, reply any) error {
-	defer res.close()
-	data, err := res.all()
+func (c *Client) read(ctx context.Context, res *http.Response, reply any) error {
+	data, err := readBody(res)
 	if err != nil {
 		return c.unreachable(ended(ctx, err))
 	}
-	if res.status/100 != 2 {
+	if res.StatusCode/100 != 2 {
 		return refused(res, data)
 	}
 	switch v := reply.(type) {
@@ -161,7 +162,7 @@ func ended(ctx context.Context, err error) error {
 
 // ask is do for a question that is answered at once, or after the wait that it names.
 func (c *Client) ask(ctx context.Context, path string, wait time.Duration, reply any) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, c.patience+wait, ErrSilent)
+	ctx, cancel := context.WithTimeoutCause(ctx, c.timeout+wait, ErrSilent)
 	defer cancel()
 	return c.do(ctx, "GET", path, nil, reply)
 }
@@ -442,19 +443,18 @@ func (c *Client) lines(ctx context.Context, path, accept string) (lines *bufio.S
 	if err != nil {
 		return nil, nil, c.unreachable(err)
 	}
-	if res.status != 200 {
-		defer res.close()
-		data, _ := io.ReadAll(io.LimitReader(res, maxEventLine))
+	if res.StatusCode != 200 {
+		data, _ := readBody(res)
 		return nil, nil, refused(res, data)
 	}
-	lines = bufio.NewScanner(res)
+	lines = bufio.NewScanner(res.Body)
 	lines.Buffer(nil, maxEventLine)
-	return lines, func() { res.close() }, nil
+	return lines, func() { _ = res.Body.Close() }, nil
 }
 
 // unreachable says why the daemon could not be asked.
 func (c *Client) unreachable(err error) error {
-	if c.dial == nil && (errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ECONNREFUSED)) {
+	if !c.remote && (errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ECONNREFUSED)) {
 		return fmt.Errorf("%w (no daemon behind %s)", ErrNotRunning, c.socket)
 	}
 	if errors.Is(err, ErrSilent) {
@@ -463,18 +463,18 @@ func (c *Client) unreachable(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) {
 		return ErrEnded
 	}
-	if c.dial != nil {
+	if c.remote {
 		return fmt.Errorf("talk to the daemon of %s: %w", c.socket, err)
 	}
 	return fmt.Errorf("talk to the daemon: %w", err)
 }
 
 // refused is the error in an answer that is not a success.
-func refused(res *response, data []byte) error {
-	e := &Error{Status: res.status}
+func refused(res *http.Response, data []byte) error {
+	e := &Error{Status: res.StatusCode}
 	if json.Unmarshal(data, &e.Reply) != nil || e.Reply.Message == "" {
-		e.Reply.Message = fmt.Sprintf("the daemon answered %s", res.reason)
-		if res.status == 404 { // later ones say what they do not know
+		e.Reply.Message = fmt.Sprintf("the daemon answered %s", res.Status)
+		if res.StatusCode == 404 { // later ones say what they do not know
 			e.Reply.Hint = "it is of an earlier release, which does not know this request: upgrade and restart it"
 		}
 	}

@@ -1,8 +1,6 @@
 package client
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -52,9 +50,8 @@ func fetch(t *testing.T, c *Client, method, path, body string) (int, string, err
 	if err != nil {
 		return 0, "", err
 	}
-	defer res.close()
-	data, err := res.all()
-	return res.status, string(data), err
+	data, err := readBody(res)
+	return res.StatusCode, string(data), err
 }
 
 // The forms of answers that net/http gives, one after the other on one connection.
@@ -168,75 +165,76 @@ func TestExchange_Context(t *testing.T) {
 	}
 	<-begun
 	cancel()
-	if _, err := res.all(); err == nil || !errors.Is(ended(ctx, err), context.Canceled) {
+	if _, err := readBody(res); err == nil || !errors.Is(ended(ctx, err), context.Canceled) {
 		t.Errorf("in the body: %v", err)
 	}
-	res.close()
 	before := connections.Load()
 	if _, _, err := fetch(t, c, "GET", "/", ""); err != nil || connections.Load() != before+1 {
 		t.Errorf("after that: %v, %d more connections, want one", err, connections.Load()-before)
 	}
 }
 
-func TestReadHead_Malformed(t *testing.T) {
+// A daemon that refuses a connection answers without reading the request, and closes.
+func TestExchange_RefusedUnread(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ name, text, want string }{
-		{"nothing", "", "EOF"},
-		{"another protocol", "SSH-2.0-x\r\n\r\n", "malformed"},
-		{"no status", "HTTP/1.1\r\n\r\n", "malformed"},
-		{"status", "HTTP/1.1 2000 OK\r\n\r\n", "malformed"},
-		{"ends in the head", "HTTP/1.1 200 OK\r\nA: b\r\n", "unexpected EOF"},
-		{"header", "HTTP/1.1 200 OK\r\nno colon\r\n\r\n", "header line"},
-		{"length", "HTTP/1.1 200 OK\r\nContent-Length: -1\r\n\r\n", "length"},
-		{"encoding", "HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip\r\n\r\n", "encoding"},
-		{"ends in the body", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nabc", "unexpected EOF"},
-		{"ends in a chunk", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nabc", "unexpected EOF"},
-		{"ends between chunks", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n", "unexpected EOF"},
-		{"size of a chunk", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n-3\r\nabc\r\n", "size of a chunk"},
-		{"behind a chunk", "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabcd\r\n0\r\n\r\n", "behind a chunk"},
-		{"large head", "HTTP/1.1 200 OK\r\nA: " + strings.Repeat("b", maxHeader) + "\r\n\r\n", "more than"},
-		{"large body", "HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n", "at most"},
-	} {
-		res, err := readHead(bufio.NewReader(strings.NewReader(tt.text)))
-		if err == nil {
-			_, err = res.all()
+	socket := filepath.Join(t.TempDir(), "s")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	go func() {
+		for {
+			c, err := l.Accept()
+			if err != nil {
+				return
+			}
+			_, _ = io.WriteString(c, "HTTP/1.1 429 Too Many Requests\r\nConnection: close\r\nContent-Length: 4\r\n\r\nbusy")
+			_ = c.Close()
 		}
-		if err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("%s: %v, want %q", tt.name, err, tt.want)
+	}()
+	c := New(socket)
+	for i := range 200 {
+		status, got, err := fetch(t, c, "POST", "/", strings.Repeat("x", 1+i%2<<20))
+		if err != nil || status != 429 || got != "busy" {
+			t.Fatalf("request %d: %d, %q, %v; want the refusal", i, status, got, err)
 		}
 	}
 }
 
-// FuzzReadHead gives answers of any form: a body is never longer than what came, and what net/http reads as an answer
-// with a body has the same body here.
-func FuzzReadHead(f *testing.F) {
-	f.Add([]byte("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello"))
-	f.Add([]byte("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n5;x=y\r\nhello\r\n0\r\nA: b\r\n\r\n"))
-	f.Add([]byte("HTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.0 404 Not Found\r\n\r\nall"))
-	f.Fuzz(func(t *testing.T, text []byte) {
-		res, err := readHead(bufio.NewReader(bytes.NewReader(text)))
-		if err != nil {
-			return
-		}
-		if res.length > int64(len(text)) {
-			return
-		}
-		got, err := res.all()
-		if len(got) > len(text) {
-			t.Fatalf("%d bytes of %d", len(got), len(text))
-		}
-		if err != nil || res.status == 304 {
-			return
-		}
-		other, err := http.ReadResponse(bufio.NewReader(bytes.NewReader(text)), nil)
-		if err != nil || other.StatusCode != res.status {
-			return
-		}
-		want, err := io.ReadAll(other.Body)
-		if err == nil && !bytes.Equal(got, want) {
-			t.Errorf("body %q, net/http reads %q", got, want)
+// A change that the daemon may have read is not sent again, also on a connection that was kept: "value++" would count twice.
+func TestExchange_ChangeIsSentOnce(t *testing.T) {
+	t.Parallel()
+	var changes atomic.Int32
+	socket, _, _ := serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		if r.Method == "POST" {
+			changes.Add(1)
+			panic(http.ErrAbortHandler)
 		}
 	})
+	c := New(socket)
+	if _, _, err := fetch(t, c, "GET", "/", ""); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Stop(t.Context()); !errors.Is(err, ErrEnded) || changes.Load() != 1 {
+		t.Errorf("Stop() = %v after %d requests, want %v after one", err, changes.Load(), ErrEnded)
+	}
+}
+
+func TestOutcome(t *testing.T) {
+	t.Parallel()
+	socket, _, _ := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusConflict) })
+	asked, err := net.Dial("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.WriteString(asked, "POST / HTTP/1.1\r\nHost: quorate\r\n\r\n"); err != nil {
+		t.Fatal(err)
+	}
+	var refusal *Error
+	if err := New(socket).Outcome(t.Context(), asked); !errors.As(err, &refusal) || refusal.Status != http.StatusConflict {
+		t.Errorf("Outcome() = %v, want the status 409", err)
+	}
 }
 
 // A daemon that does not answer, and one that goes away before it does, are told apart from one that does not run.
@@ -251,7 +249,7 @@ func TestLocal_Silent(t *testing.T) {
 	})
 	defer close(release)
 	c := New(socket)
-	c.patience = 10 * time.Millisecond
+	c.timeout = 10 * time.Millisecond
 	if _, err := c.Local(t.Context()); !errors.Is(err, ErrSilent) {
 		t.Errorf("of a daemon that is stopped: %v, want %v", err, ErrSilent)
 	}

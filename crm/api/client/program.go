@@ -27,12 +27,11 @@ func ask2[T any](ctx context.Context, c *Client, method, path string, body any) 
 	if err != nil {
 		return reply, c.unreachable(err)
 	}
-	defer res.close()
-	data, err := res.all()
+	data, err := readBody(res)
 	if err != nil {
 		return reply, c.unreachable(ended(ctx, err))
 	}
-	if res.status/100 != 2 {
+	if res.StatusCode/100 != 2 {
 		return reply, refused(res, data)
 	}
 	if err := json.Unmarshal(data, &reply); err != nil {

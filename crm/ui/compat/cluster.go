@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"strings"
 	"time"
@@ -14,13 +13,12 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/api/client/remote"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/helper"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/crm/ui/compat/early"
 )
 
 // askTimeout bounds how long a tool waits for the daemon: agents have timeouts of their own.
@@ -43,7 +41,7 @@ type cluster struct {
 
 // connect returns a client of the daemon that the environment names.
 func connect() *client.Client {
-	return helper.Client(os.Getenv(helper.HostVariable), client.Socket(os.Getenv), os.Stderr)
+	return remote.OrLocal(os.Getenv(remote.HostVariable), client.Socket(os.Getenv), os.Getenv)
 }
 
 // open loads the document. The returned function ends the work.
@@ -146,17 +144,6 @@ func unanswered(outcome error) error {
 	return outcome
 }
 
-// earlyOutcome waits for what comes of the change that package early has sent.
-func (c *cluster) earlyOutcome() error {
-	file := os.NewFile(uintptr(early.Asked), "daemon")
-	defer file.Close()
-	asked, err := net.FileConn(file)
-	if err != nil {
-		return err
-	}
-	return unanswered(c.client.Outcome(c.ctx, asked))
-}
-
 // changeTransient sets a transient attribute of the node that is named as for cluster.node, with as few requests as there can be.
 func changeTransient(a command.Attribute, node string) error {
 	c, end, err := openBy(func(*cluster) error { return nil })
@@ -169,22 +156,11 @@ func changeTransient(a command.Attribute, node string) error {
 			return fmt.Errorf("the %s %.60q is not UTF-8", part[0], part[1])
 		}
 	}
-	send := func() (err error) {
-		if !a.Write && !a.KeepValue {
-			if a.Node, err = c.node(node); err != nil {
-				return err
-			}
-		}
-		return c.setTransient(a)
+	if !a.Write && !a.KeepValue {
+		a.Node, err = c.node(node)
 	}
-	if early.Asked != 0 {
-		if err = c.earlyOutcome(); !a.Adds() {
-			err = repeatUnknown(err, send)
-		}
-	}
-	// A daemon of the first release does not fill in its own node.
-	if early.Asked == 0 || namedNode(node) == "" && answered(err, api.CodeBad) {
-		err = send()
+	if err == nil {
+		err = c.setTransient(a)
 	}
 	if err != nil && c.client != nil && c.ctx.Err() == nil {
 		if why := c.reload(a.Name, true); errors.Is(why, editor.ErrNoCluster) {

@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bytes"
+	"encoding/xml"
 	goflag "flag"
 	"os"
 	"os/exec"
@@ -11,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/status"
 )
 
 var rewrite = goflag.Bool("rewrite", false, "write the golden files anew")
@@ -192,20 +194,26 @@ func TestSimulate_Saves(t *testing.T) {
 	}
 }
 
-// TestSimulate_Schema checks the XML form against Pacemaker's schema, where that is installed. (-S with -c gives node_history
-// in the revised status, as Pacemaker does, although its schema does not have it there.)
+// The XML is well-formed and names its version of the API. Where Pacemaker's schema of just that version and xmllint
+// are installed, it is validated, too: an older schema does not know all elements.
 func TestSimulate_Schema(t *testing.T) {
 	t.Parallel()
-	const schema = "/usr/share/pacemaker/api/api-result.rng"
-	if _, err := os.Stat(schema); err != nil {
-		t.Skip("Pacemaker's API schema is not installed")
-	}
-	lint, err := exec.LookPath("xmllint")
-	if err != nil {
-		t.Skip("xmllint is not installed")
-	}
+	schema := "/usr/share/pacemaker/api/api-result-" + status.APIVersion + ".rng"
+	_, noSchema := os.Stat(schema)
+	lint, noLint := exec.LookPath("xmllint")
 	for _, line := range []string{"-S -sU -A", "-R -s -c", "-R -U", "-S -q true -u delta -d alpha -f gamma -g a -r t -b a -e a", "-P testdata"} {
 		out, _, _ := simulated("", append([]string{"-x", "testdata/three.xml", "--output-as=xml"}, strings.Fields(line)...)...)
+		var result struct {
+			XMLName xml.Name  `xml:"pacemaker-result"`
+			Version string    `xml:"api-version,attr"`
+			Status  *struct{} `xml:"status"`
+		}
+		if err := xml.Unmarshal([]byte(out), &result); err != nil || result.Version != status.APIVersion || result.Status == nil {
+			t.Errorf("%s: %+v, %v\n%s", line, result, err, out)
+		}
+		if noSchema != nil || noLint != nil {
+			continue
+		}
 		cmd := exec.Command(lint, "--noout", "--relaxng", schema, "-")
 		cmd.Stdin = strings.NewReader(out)
 		if report, err := cmd.CombinedOutput(); err != nil {

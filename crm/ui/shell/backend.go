@@ -10,9 +10,9 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
+	remoteclient "github.com/quorate/quorate/crm/api/client/remote"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/helper"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
@@ -33,7 +33,7 @@ func (s *Shell) source() editor.Backend {
 	}
 	b := &editor.Live{Client: s.cfg.Client, Metadata: s.metadata, Sealed: s.saySealed}
 	if b.Client == nil {
-		b.Client = helper.Client(s.opts.host, s.socket(), s.err)
+		b.Client = remoteclient.OrLocal(s.opts.host, s.socket(), s.cfg.Getenv)
 	}
 	return b
 }

@@ -13,8 +13,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/quorate/quorate/crm/helper"
 )
 
 // This file and runagent.go alone of the package start programs: the editor, a filter, dot, and, when the shell works on a
@@ -207,7 +205,7 @@ func journal(ctx context.Context, from, to time.Time) ([]byte, error) {
 	return out, nil
 }
 
-// cmdWeb has the helper serve the page, or print the metrics.
+// cmdWeb has quorate-web serve the page, or print the metrics.
 func (s *Shell) cmdWeb(c *call) error {
 	args := append([]string{c.cmd.name}, c.args...)
 	if s.opts.host != "" {
@@ -218,9 +216,22 @@ func (s *Shell) cmdWeb(c *call) error {
 	return s.handOver(c.ctx, args)
 }
 
-// handOver has the helper do a command.
+// webProgram returns the path of quorate-web, which lies beside this program.
+func webProgram() (string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return "", err
+	}
+	self, err = filepath.EvalSymlinks(self)
+	if err != nil {
+		return "", err
+	}
+	return filepath.Join(filepath.Dir(self), "quorate-web"), nil
+}
+
+// handOver has quorate-web do a command.
 func (s *Shell) handOver(ctx context.Context, args []string) error {
-	program, err := helper.Path()
+	program, err := webProgram()
 	if err != nil {
 		return err
 	}

@@ -12,11 +12,11 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/api/client"
+	remoteclient "github.com/quorate/quorate/crm/api/client/remote"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
-	"github.com/quorate/quorate/crm/helper"
 )
 
 // Exit codes of crm.
@@ -98,7 +98,7 @@ func Run(ctx context.Context, cfg Config, args []string) int {
 		return code
 	}
 	if s.opts.host == "" && s.opts.socket == "" {
-		s.opts.host = s.cfg.Getenv(helper.HostVariable)
+		s.opts.host = s.cfg.Getenv(remoteclient.HostVariable)
 	}
 	if err := s.useAtStart(); err != nil {
 		s.fail(err)

@@ -8,7 +8,7 @@ import (
 )
 
 // Carry connects to a node and carries bytes between it and the given streams until one side ends. Its first line says "ok", or why there is no
-// connection: programs that are not linked with TLS start one that calls this for each connection.
+// connection. The crm of an earlier release starts "quorate-web connect", which calls this, for each connection.
 func Carry(ctx context.Context, host string, getenv func(string) string, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

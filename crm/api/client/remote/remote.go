@@ -1,5 +1,4 @@
-// Package remote connects to nodes from other machines, over TLS with a certificate that "crm access issue" made. It is apart from package
-// client, which programs that start for each request are linked with.
+// Package remote connects to nodes from other machines, over TLS with a certificate that "crm access issue" made.
 package remote
 
 import (
@@ -36,6 +35,24 @@ func New(host, file string) (*client.Client, error) {
 		return nil, err
 	}
 	return client.NewThrough(host, dial), nil
+}
+
+// HostVariable is the environment variable that names a node on another machine for crm and the tools.
+const HostVariable = "QUORATE_HOST"
+
+// OrLocal returns a client of the node at host, or for "" of the daemon behind the socket. The user's certificate is
+// read for each connection, so what is wrong with it is an error of the first request.
+func OrLocal(host, socket string, getenv func(string) string) *client.Client {
+	if host == "" {
+		return client.New(socket)
+	}
+	return client.NewThrough(host, func(ctx context.Context) (net.Conn, error) {
+		dial, err := Dialer(host, File(getenv))
+		if err != nil {
+			return nil, err
+		}
+		return dial(ctx)
+	})
 }
 
 // Dialer returns a function that connects to the node at HOST or HOST:PORT.
