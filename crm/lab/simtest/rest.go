@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/membership/quorum"
 )
 
@@ -176,10 +177,19 @@ func (w *world) unrest() string {
 // unseen says what of the whole a node does not see: every node is to be reachable by it on all links, and to hear all others.
 func (w *world) unseen(p *process) string {
 	peers, matrix := p.n.Peers()
+	members := p.n.Members()
+	// A learner exchanges heartbeats with the voters only.
+	learner := func(name string) bool {
+		m := p.n.State().Member(name)
+		return m != nil && slices.Contains(members.Learners, membership.RaftID(m.RaftID))
+	}
 	if len(peers) != len(w.machines)-1 {
 		return fmt.Sprintf("%s sees %d peers", p.m.name, len(peers))
 	}
 	for i := range peers {
+		if learner(p.m.name) && learner(peers[i].Node) {
+			continue
+		}
 		if peers[i].State != "reachable" || !peers[i].Connected {
 			return fmt.Sprintf("%s sees %s as %s, connected %v", p.m.name, peers[i].Node, peers[i].State, peers[i].Connected)
 		}
@@ -189,8 +199,15 @@ func (w *world) unseen(p *process) string {
 			}
 		}
 	}
+	if learner(p.m.name) && len(members.Learners) > 1 {
+		return "" // it is not told what is heard of the other learners
+	}
 	for _, row := range matrix {
-		if want := links * (len(w.machines) - 1); len(row.Hears) != want {
+		want := links * (len(w.machines) - 1)
+		if learner(row.Node) {
+			want = links * len(members.Voters)
+		}
+		if len(row.Hears) != want {
 			return fmt.Sprintf("%s knows that %s hears %v, which are not %d", p.m.name, row.Node, row.Hears, want)
 		}
 	}
