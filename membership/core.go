@@ -275,7 +275,10 @@ func (c *Core) counts(p *peer, s *storedRow) bool {
 	return c.heard(p) != 0 || c.now.Sub(s.said) <= p.cfg.Dead+2*p.cfg.Interval
 }
 
-func (c *Core) streamDead() time.Duration { return max(2*c.cfg.Timing.Dead, minStreamDead) }
+func (c *Core) streamDead() time.Duration { return c.cfg.Timing.StreamDead() }
+
+// StreamDead is how long a peer may be heard without an open stream until it is cut.
+func (t Timing) StreamDead() time.Duration { return max(2*t.Dead, minStreamDead) }
 
 // hurry sends the next heartbeats early: something changed that peers should know. Not more often than
 // four times an interval.

@@ -84,6 +84,9 @@ func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index
 		case e.Kind == command.KindMessage:
 			return // that would be a record for each
 		default:
+			if index == 0 {
+				data["deferred"] = true // the node has accepted it without the log
+			}
 			c.d.note("change", data)
 			return
 		}

@@ -136,17 +136,23 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	if err != nil {
 		return nil, err
 	}
+	backlog := newBacklogFile(p, fmt.Sprint(ident.ClusterID, "/", ident.RaftID))
+	accepted, err := backlog.load()
+	if err != nil {
+		d.log.Error("the attribute backlog of the previous process is lost", "error", err)
+	}
 	began := time.Now() // not of the process, which may have waited long for somebody to have it join: the node would take that for a pause
 	n, err := node.New(node.Config{
 		Name: d.name, NodeID: ident.NodeID, RaftID: ident.RaftID, Incarnation: incarnation, Boot: bootID(),
 		Storage: rlog, State: state, Replica: replica.Config{Retired: ident.Retired, Doubted: rlog.Doubted()}, Known: known.members, KnownLinks: known.links,
-		Watchdog: cfg.Watchdog.time, SharedDisk: cfg.Watchdog.Disk != "", Resumes: resumes,
+		Watchdog: cfg.Watchdog.time, SharedDisk: cfg.Watchdog.Disk != "", Resumes: resumes, Backlog: accepted,
 	}, 0, began)
 	if err != nil {
 		return nil, err
 	}
 	d.loop = newLoop(n, rlog, d.log, began)
 	d.loop.run, d.loop.incarnation, d.loop.name, d.loop.resume = client, incarnation, d.name, mark
+	d.loop.backlog = backlog
 	d.loop.renamed = func(s *command.State) error { return own.check(p, s, uint16(ident.NodeID)) }
 	d.events = newEvents(n.State())
 	d.loop.onStates = d.events.applied
@@ -510,10 +516,11 @@ func (d *instance) record(r controller.DecisionRecord) {
 func (d *instance) backend() server.Backend {
 	return server.Backend{
 		State:   d.loop.State,
+		View:    d.loop.View,
 		Wait:    d.loop.Wait,
 		Propose: d.propose,
 		CIB: func(ctx context.Context, linear bool) ([]byte, error) {
-			s, err := d.loop.State(ctx, linear)
+			s, err := d.loop.readState(ctx, linear)
 			if err != nil {
 				return nil, err
 			}
@@ -568,8 +575,8 @@ func (d *instance) backend() server.Backend {
 	}
 }
 
-// propose has a client's entry applied, and records who changed what.
-func (d *instance) propose(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
+// commit has a client's entry applied, and records who changed what.
+func (d *instance) commit(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
 	if d.acceptsRemoval(e) {
 		return 0, command.Outcome{}, errDismissed
 	}

@@ -94,6 +94,8 @@ type loop struct {
 
 	attributes groupCommit
 	resume     resumeMark
+	backlog    backlogFile
+	leaderless atomic.Int64 // the instant since which no leader answers, or 0 if one does
 
 	mu    sync.Mutex // guards what follows
 	state *command.State
@@ -159,6 +161,7 @@ func (l *loop) Run(ctx context.Context) (err error) {
 		if err := l.output(ctx, &group, saves); err != nil {
 			return err
 		}
+		l.noteLeader()
 		now := l.now()
 		timer.Reset(min(l.n.NextTick(), now.Add(time.Minute)).Sub(now))
 		select {
@@ -233,6 +236,11 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		out := l.n.Ready()
 		if err := l.mark(out.Err != nil); err != nil {
 			return errors.Join(out.Err, err)
+		}
+		if out.BacklogChanged {
+			if err := l.backlog.store(l.n.Backlog()); err != nil {
+				l.hc.Error("the attribute backlog is not kept for the next process", "error", err)
+			}
 		}
 		if errors.Is(out.Err, node.ErrStorageHangs) {
 			// What waits for the disk would be waited for. The next process finds out whether it answers again.

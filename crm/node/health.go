@@ -11,9 +11,6 @@ import (
 const (
 	// storagePatience is how long a save may take until a leader hands over: others can work meanwhile.
 	storagePatience = 2 * time.Second
-	// storageLimit is how long until the others are told that this node cannot work. They fence it then and recover what it runs, so it is
-	// well above what a healthy disk takes under load.
-	storageLimit = 10 * time.Second
 	// slowSave and slowTick are what counts as slow; a leader with slowEvents of them within slowWindow hands over, but not earlier
 	// than leadAtLeast after it was elected: where all machines are slow nobody is better.
 	slowSave    = 500 * time.Millisecond
@@ -42,7 +39,7 @@ func (n *Node) StorageSilent() time.Duration {
 }
 
 // stalled reports whether this node cannot work because its storage does not answer.
-func (n *Node) stalled() bool { return n.StorageSilent() >= storageLimit }
+func (n *Node) stalled() bool { return n.StorageSilent() >= n.mem.limits.StorageSilent }
 
 // saves notes that a save was given out.
 func (h *health) saves(now membership.Instant) { h.saving = max(now, 1) }
@@ -103,7 +100,7 @@ func (n *Node) nextExam() membership.Instant {
 	if h.saving == 0 {
 		return next
 	}
-	for _, limit := range [...]time.Duration{storagePatience, storageLimit} {
+	for _, limit := range [...]time.Duration{storagePatience, n.mem.limits.StorageSilent} {
 		if at := h.saving.Add(limit); at > n.now {
 			next = min(next, at)
 		}

@@ -35,6 +35,7 @@ type members struct {
 	core   *membership.Core
 	timing membership.Timing
 	quorum time.Duration // after which a node without a leader looks after itself
+	limits timing.Limits
 	links  []string
 	names  map[membership.NodeID]string
 	// The newest view for the controller: it is asked for at every input, and seldom another one.
@@ -59,19 +60,13 @@ type members struct {
 	lostAt membership.Instant
 }
 
-// graceUnheard is how long a member that was never heard since this process started is waited for before it counts as lost, or is
-// fenced because it was lost before: as long as machines take that lost power together.
-const graceUnheard = 20 * time.Second
-
-// graceNewPeer is that for a member without a vote when this node has just got one: its heartbeats come only once the log has told it so.
-const graceNewPeer = 5 * time.Second
-
 func (m *members) init(n *Node) error {
 	m.n, m.began, m.levels = n, n.now, map[membership.NodeID]uint32{}
 	m.timing, m.part = membership.DefaultTiming, newParticipation()
 	if n.cfg.Timing.Heartbeat > 0 {
 		m.timing = membership.Timing{Interval: n.cfg.Timing.Heartbeat, Dead: n.cfg.Timing.Dead}
 	}
+	m.limits = timing.LimitsOf(m.timing)
 	cfg := m.config()
 	core, err := membership.New(cfg, n.now)
 	if err != nil {
@@ -166,7 +161,7 @@ func (m *members) timings(doc *cib.Document) {
 		m.n.note(Warn, "timings of the document are not used", "error", err)
 	}
 	m.n.member.SetQuorumTimeout(quorum)
-	m.timing, m.quorum = next, quorum
+	m.timing, m.quorum, m.limits = next, quorum, timing.LimitsOf(next)
 }
 
 // retimed reports whether the document has other timings than those in use.
@@ -401,13 +396,13 @@ func (m *members) look() []controller.NodeView {
 	for i := range v.Members {
 		p := &v.Members[i]
 		lost := p.State == membership.Lost || p.State == membership.Cut && p.Cause == membership.Stalled || slices.Contains(v.Isolate, p.Node) ||
-			p.State == membership.Unknown && m.n.now >= max(m.began.Add(graceUnheard), p.Since.Add(graceNewPeer)) || m.leftUnadmitted(p)
+			p.State == membership.Unknown && m.n.now >= max(m.began.Add(m.limits.NeverHeard), p.Since.Add(m.limits.NewPeer)) || m.leftUnadmitted(p)
 		// A process joins only after raft has its node for a member, and has heard it: the document must not show that it is there before
 		// its log shows that it was not (see votes.seenAll).
 		raft := m.raftID(p.Node)
 		var comesBy time.Duration
 		if p.State == membership.Unknown || here(p.State) {
-			comesBy = time.Duration(m.began.Add(graceUnheard))
+			comesBy = time.Duration(m.began.Add(m.limits.NeverHeard))
 		}
 		out = append(out, controller.NodeView{ComesBy: comesBy, Name: m.names[p.Node], Reachable: here(p.State) && !lost && m.n.votes.knows(raft) && !m.part.fresh[raft], Lost: lost,
 			Left: p.State == membership.Left && !lost, Leaving: p.Leaving, Incarnation: uint64(p.Incarnation), Boot: p.Boot,
@@ -423,7 +418,7 @@ func (m *members) look() []controller.NodeView {
 // leftUnadmitted reports whether a goodbye came from another process than the one that the log counts on. It says nothing of what that one ran,
 // and nothing more will be heard. A new leader first waits for a newer process that it may have missed.
 func (m *members) leftUnadmitted(p *membership.NodeView) bool {
-	if p.State != membership.Left || m.n.now < max(p.Since, m.n.health.leading).Add(graceNewPeer) {
+	if p.State != membership.Left || m.n.now < max(p.Since, m.n.health.leading).Add(m.limits.NewPeer) {
 		return false
 	}
 	mem := m.n.con.state.MemberByID(uint16(p.Node))

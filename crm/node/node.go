@@ -62,6 +62,8 @@ type Config struct {
 	SharedDisk bool
 	// Resumes says that the process before this one ended less than ResumeWithin ago, in this boot, and was Resumable then.
 	Resumes bool
+	// Backlog is what Node.Backlog returned last in an earlier process of this boot.
+	Backlog []attribute.Write
 	// MaxParallel bounds the agents that run at a time; 0 = the executor's default.
 	MaxParallel int
 }
@@ -108,6 +110,8 @@ type Output struct {
 	// StateChanged: entries were applied since the last Ready. MembersChanged: members, their addresses or
 	// timings may be others.
 	StateChanged, MembersChanged bool
+	// BacklogChanged says that Node.Backlog is to be kept for the next process of this boot, before Replies are passed on.
+	BacklogChanged bool
 	// States are those after each applied entry, in order. A gap in their indexes is a snapshot that was taken over.
 	States []*command.State
 	// ClientMessages are those of clients to clients that were applied, in order.
@@ -161,6 +165,7 @@ type Node struct {
 	exec   *executor.Core
 	fences fencer
 	self   selfFence
+	own    ownAttributes
 
 	now  membership.Instant
 	wall time.Time
@@ -239,6 +244,7 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 	n.votes.init(n)
 	n.fences.init(n)
 	n.self.init(n)
+	n.own.init(n)
 	return n, nil
 }
 
@@ -299,6 +305,7 @@ func (n *Node) NextTick() membership.Instant {
 		next = min(next, t)
 	}
 	next = min(next, n.mem.nextTick(), n.fences.nextTick(), n.votes.nextTick(), n.self.nextTick(), n.nextExam())
+	next = min(next, n.own.nextTick())
 	if n.free() || !n.member.Alone() { // else it waits for the answer
 		next = min(next, membership.Instant(n.member.Deadline()))
 	}
@@ -400,7 +407,7 @@ func (n *Node) Ready() Output {
 func (n *Node) HasReady() bool {
 	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
 		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
-		n.mem.core.HasReady() || n.learnersReady()
+		n.mem.core.HasReady() || n.learnersReady() || n.out.BacklogChanged
 }
 
 // retryAfter is the time after which a proposal that was dropped is made again. While leadership is handed over
@@ -423,6 +430,7 @@ func (n *Node) goodbye() {
 		return
 	}
 	n.gone = true
+	n.own.leave()
 	n.mem.core.Goodbye(n.now)
 	n.mem.events()
 	n.out.Left = true
@@ -454,7 +462,11 @@ func (n *Node) work() {
 		n.note(Warn, "no leader with quorum is heard: this node does what no-quorum-policy says with what runs here",
 			"no-quorum-policy", cib.EffectiveProperty(n.con.state.Document, "no-quorum-policy"))
 	}
+	n.own.work()
 	for _, p := range n.member.Do() {
+		if n.own.holdsPromotion(&p) {
+			continue
+		}
 		if n.member.Alone() {
 			n.note(Info, "done without quorum", "resource", p.Resource, "operation", p.Task)
 		}
@@ -507,11 +519,11 @@ func (n *Node) leaderHeard() bool {
 	case n.stalled():
 		return false // nothing that a leader says reaches the log here
 	case n.con.role.State == replica.Leader:
-		return n.con.role.Acting && n.votes.majority() && n.mem.followed()
+		return n.con.role.Acting && n.votes.majority() && n.mem.followed(n.mem.limits.MemberSilent)
 	case n.con.role.Leader == 0:
 		return false
 	}
-	return n.mem.leads(n.con.role.Leader) && !n.mem.part.silent(n.con.role.Leader, n.now, followAfter)
+	return n.mem.leads(n.con.role.Leader) && !n.mem.part.silent(n.con.role.Leader, n.now, n.mem.limits.LeaderSilent)
 }
 
 // While a node has far more to do than it can run at a time, its results travel together: each entry costs every node a save

@@ -50,7 +50,7 @@ func (n *Node) sendResults() {
 			n.resendAt = n.now.Add(resendAfter)
 		}
 	}
-	if n.con.role.Leader == 0 || n.votes.outlived != "" || n.gathers() {
+	if n.con.role.Leader == 0 || n.votes.outlived != "" || n.gathers() || n.own.holdsResults() {
 		return
 	}
 	list := n.member.Results()

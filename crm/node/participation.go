@@ -22,14 +22,6 @@ type participation struct {
 	fresh map[membership.RaftID]bool
 }
 
-const (
-	// partAfter is how long a member may be silent in raft, while it is heard, until it is cut: a connection that died on one link
-	// was replaced by then.
-	partAfter = 5 * time.Second
-	// followAfter is how long a leader may be silent in raft while it is heard. From then on the quorum timeout runs.
-	followAfter = 3 * time.Second
-)
-
 func newParticipation() participation {
 	return participation{heard: map[membership.RaftID]membership.Instant{}, said: map[membership.RaftID]membership.Instant{}, fresh: map[membership.RaftID]bool{}}
 }
@@ -74,12 +66,12 @@ func (p *participation) silent(id membership.RaftID, now membership.Instant, d t
 	return now.Sub(max(p.heard[id], p.since)) >= d
 }
 
-// followed reports whether a majority of the voters has answered this leader lately. Unlike judge it gives a new process no time: that would put
+// followed reports whether a majority of the voters has answered this leader within a time. Unlike judge it gives a new process no time: that would put
 // off the stop of the services here with each restart of another node.
-func (m *members) followed() bool {
+func (m *members) followed(within time.Duration) bool {
 	voters, count := m.n.votes.conf.Voters, 0
 	for _, id := range voters {
-		if id == m.n.cfg.RaftID || m.n.now.Sub(max(m.part.said[id], m.part.since)) < partAfter {
+		if id == m.n.cfg.RaftID || m.n.now.Sub(max(m.part.said[id], m.part.since)) < within {
 			count++
 		}
 	}
@@ -106,7 +98,7 @@ func (m *members) judge() {
 		for _, id := range list {
 			if id != m.n.cfg.RaftID {
 				speaks := role.State == replica.Leader || slices.Contains(conf.Voters, id) // the others answer a leader only
-				m.core.SetPart(m.nodeID(id), !leads || !speaks || !m.part.silent(id, m.n.now, partAfter), m.n.now)
+				m.core.SetPart(m.nodeID(id), !leads || !speaks || !m.part.silent(id, m.n.now, m.limits.MemberSilent), m.n.now)
 			}
 		}
 	}

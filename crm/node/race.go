@@ -15,10 +15,7 @@ import (
 )
 
 const (
-	// longestHold is when, after the dead time, one of two voters begins to stop its services unless its fencing is under way in the usual
-	// time or has succeeded. So by default a node without quorum runs nothing 15 s after the cut.
-	longestHold = 11 * time.Second
-	// searchTime is how much earlier a new process begins: it has to find its services first.
+	// searchTime is how much earlier than timing.Limits.Hold a new process begins to stop its services: it has to find its services first.
 	searchTime = 2 * time.Second
 	// reunion is the time for an election when the other one is back before its fencing has ended.
 	reunion = time.Second
@@ -33,7 +30,7 @@ type hold struct {
 // holdServices returns until when the services run on without a leader, as things are now.
 func (v *votes) holdServices(leaderHeard bool) membership.Instant {
 	n, h := v.n, &v.hold
-	limit := h.contact.Add(n.mem.timing.Dead + longestHold)
+	limit := h.contact.Add(n.mem.limits.Hold)
 	if h.contact == 0 {
 		limit = limit.Add(-searchTime)
 	}

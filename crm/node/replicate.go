@@ -135,7 +135,7 @@ func (n *Node) replicate() bool {
 		n.votes.update()
 	}
 	kinds, lost := n.con.dropped(out.Dropped)
-	n.out.Replies = append(n.out.Replies, lost...)
+	n.out.Replies = append(n.out.Replies, slices.DeleteFunc(lost, n.own.answered)...)
 	for _, k := range kinds {
 		n.lost(k)
 	}
@@ -174,6 +174,7 @@ func (n *Node) retry() {
 // applied hands what was applied to the cores.
 func (n *Node) applied(a applied) {
 	n.out.StateChanged = true
+	n.own.applied(&a)
 	n.out.Replies = append(n.out.Replies, a.replies...)
 	n.out.Alerts = append(n.out.Alerts, a.alerts...)
 	n.out.States = append(n.out.States, a.states...)

@@ -60,9 +60,6 @@ const (
 	clockError = 200
 	// watchdogID names the device that consists in waiting.
 	watchdogID = "watchdog"
-	// MaxSave is how long storage may take to keep what it was given. Beyond it the disk is taken for one that hangs: the node ends, so that
-	// the others know, and fence it.
-	MaxSave = 20 * time.Second
 )
 
 func (g *selfFence) init(n *Node) { g.n, g.isSaved, g.comers = n, true, map[string]comer{} }
@@ -81,7 +78,7 @@ func (g *selfFence) every() time.Duration {
 // tick asks for the next lease when it is due, and looks after the storage.
 func (g *selfFence) tick() {
 	n := g.n
-	if !g.isSaved && n.now >= g.saving.Add(MaxSave) && n.out.Err == nil {
+	if !g.isSaved && n.now >= g.saving.Add(n.mem.limits.StorageHangs) && n.out.Err == nil {
 		n.out.Err = fmt.Errorf("%w for %v", ErrStorageHangs, n.now.Sub(g.saving))
 	}
 	if n.gone {
@@ -115,7 +112,7 @@ func (g *selfFence) contends() bool {
 func (g *selfFence) nextTick() membership.Instant {
 	next := membership.Instant(1<<63 - 1)
 	if !g.isSaved {
-		next = g.saving.Add(MaxSave)
+		next = g.saving.Add(g.n.mem.limits.StorageHangs)
 	}
 	if g.time() > 0 && !g.n.gone && (g.n.con.role.Leader != 0 || g.contends()) {
 		next = min(next, max(g.asked.Add(g.every()), g.n.now))

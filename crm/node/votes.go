@@ -63,13 +63,6 @@ type order struct {
 	pending *command.Pending       // set once it has begun
 }
 
-const (
-	// orderAgain is the pause after a fencing that failed.
-	orderAgain = 5 * time.Second
-	// leaveWait is how long a node that leaves waits for the others to do without its vote.
-	leaveWait = 10 * time.Second
-)
-
 func (v *votes) init(n *Node) {
 	v.n, v.fenced, v.restated = n, map[membership.RaftID]proof{}, map[membership.RaftID]bool{}
 	v.update()
@@ -273,7 +266,7 @@ func (v *votes) mayGo() bool {
 		return true
 	}
 	if v.goBy == 0 {
-		v.goBy = v.n.now.Add(leaveWait)
+		v.goBy = v.n.now.Add(v.n.mem.limits.Leave)
 	}
 	// Whoever stays has to take the vote; without anybody there is nothing to wait for.
 	return v.n.now >= v.goBy || !slices.ContainsFunc(view.Members, func(p membership.NodeView) bool { return here(p.State) && !leaves(&p) })
@@ -414,8 +407,8 @@ func (v *votes) fencingEnded(p *command.Pending, ok bool, detail string, running
 }
 
 func (v *votes) failed(why string) {
-	v.order, v.trouble, v.retryAt = nil, why, v.n.now.Add(orderAgain)
-	v.n.note(Warn, "the other voter is not fenced", "error", why, "again in", orderAgain)
+	v.order, v.trouble, v.retryAt = nil, why, v.n.now.Add(timing.FenceRetry)
+	v.n.note(Warn, "the other voter is not fenced", "error", why, "again in", timing.FenceRetry)
 }
 
 // takeOver makes this node the only voter.

@@ -32,6 +32,7 @@ type Client struct {
 	remote    bool   // it was made by NewThrough
 	transport *http.Transport
 	timeout   time.Duration // see answerTime
+	prompt    bool          // see Prompt
 }
 
 // Error is an answer that is not a success.
@@ -104,6 +105,7 @@ func checkServer(c *net.UnixConn) error {
 }
 
 func (c *Client) do(ctx context.Context, method, path string, body, reply any) error {
+	path = c.prompted(path)
 	req := request{method: method, path: path, accept: api.CBOR, contentType: api.CBOR}
 	if body != nil {
 		var err error

@@ -19,8 +19,12 @@ func (s *Server) needless(r *http.Request, id acl.Identity, e *command.Entry) (i
 	if _, err := s.policy(ctx).Authorize(id, acl.ConfigRead, nil, nil); err != nil {
 		return 0, false
 	}
-	for _, linear := range [...]bool{false, true} { // the leader is asked only where this node has that value
-		st, err := s.cfg.Backend.State(ctx, linear)
+	confirmation := Confirmed
+	if a := &e.Attributes[0]; Prompt(ctx) && a.Node == s.cfg.Backend.Node() && !a.Orders() {
+		confirmation = IfPrompt
+	}
+	for _, c := range [...]Confirmation{Unconfirmed, confirmation} { // the leader is asked only where this node has that value
+		st, err := s.stateFor(ctx, c)
 		if err != nil || st.ClusterID == "" || !st.HasAttribute(&e.Attributes[0]) {
 			return 0, false
 		}

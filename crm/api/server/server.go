@@ -63,9 +63,12 @@ func (e *NotFoundError) Error() string { return e.Message }
 type Backend struct {
 	// State returns the newest state; linear asks the leader first, so that no acknowledged write is missing.
 	State func(ctx context.Context, linear bool) (*command.State, error)
+	// View is State for a Prompt request. It shows the attribute writes that the node has accepted without the log.
+	View func(ctx context.Context, c Confirmation) (*command.State, error)
 	// Wait returns the state once its index is above after.
 	Wait func(ctx context.Context, after uint64) (*command.State, error)
-	// Propose returns once the entry was applied on this node.
+	// Propose returns once the entry was applied on this node. For a Prompt request it fails as soon as no leader
+	// answers, or returns index 0 for a write that the node has accepted without the log.
 	Propose func(ctx context.Context, e *command.Entry) (index uint64, out command.Outcome, err error)
 	// CIB returns the document as Pacemaker's XML.
 	CIB     func(ctx context.Context, linear bool) ([]byte, error)
@@ -163,7 +166,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), began: time.Now(), connections: usage{perUser: maxPerUser, all: maxConnections}, streams: usage{perUser: maxStreams, all: maxConnections}}
 	handlers := map[string]handler{
-		api.PathState: s.state, api.PathCIB: s.cib, api.PathLocal: s.local, api.PathPropose: s.propose,
+		api.PathState: promptable(s.state), api.PathCIB: promptable(s.cib), api.PathLocal: s.local, api.PathPropose: promptable(s.propose),
 		api.PathToken: s.token, api.PathStop: s.stop, api.PathRecover: s.recover, api.PathRun: s.run, api.PathAlert: s.alert, api.PathFigures: s.figures, api.PathAudits: s.audits, api.PathDump: s.dump, api.PathSecrets: s.secrets, api.PathBuilds: s.builds, api.PathDrill: s.drill, api.PathInit: s.init, api.PathJoin: s.join,
 		api.PathMetadata: s.metadata, api.PathAgents: s.agents, api.PathDecision: s.decisions, api.PathInput: s.input, api.PathEvents: s.events, api.PathRevision: s.revision,
 		api.PathAccess: s.access,
@@ -490,7 +493,7 @@ func (s *Server) state(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 	} else {
 		ctx, cancel := context.WithTimeout(r.Context(), proposeTimeout)
 		defer cancel()
-		st, err = s.cfg.Backend.State(ctx, q.Get("stale") == "")
+		st, err = s.stateFor(ctx, s.confirmationOf(r))
 	}
 	if err != nil {
 		return err
@@ -637,6 +640,7 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 	if _, ok := api.EntryVerbs[e.Kind]; !ok {
 		return 0, &badRequest{fmt.Errorf("entries of kind %d are made by the cluster itself", e.Kind)}
 	}
+	e.Guard = nil
 	e.Who = &id // whatever the client says of itself
 	st, err := s.cfg.Backend.State(ctx, false)
 	if err != nil {

@@ -327,14 +327,15 @@ func (m *machine) run(p *process, req agents.Request) {
 	if took > req.Timeout {
 		took, ok = req.Timeout, agents.RCGeneric
 	}
-	w.after(took, func() {
+	finish := func() {
 		if r.gone || r.killed || r.result != nil {
 			return
 		}
 		end()
 		w.operations.ends(m, r, ok)
 		m.finish(r, agents.StatusDone, ok)
-	})
+	}
+	w.after(took, func() { m.callTools(r, finish) })
 }
 
 // demoted ends the promoted role of a service, if it is one that can have it.

@@ -62,6 +62,8 @@ type machine struct {
 
 	resumable time.Duration // when its process was seen to be node.Resumable last; 0 = it was not
 
+	tools toolCalls
+
 	slot      slot
 	feedUntil time.Duration // until when the runner feeds the watchdog, by the clock of the machine
 	fed       time.Duration // when it fed it last; 0 = the watchdog does not run
@@ -93,6 +95,7 @@ type process struct {
 	waiting map[replica.RequestID]request
 
 	index  uint64 // of the state seen last
+	serial int    // the highest value of serialAttribute in its states
 	seen   executorSeen
 	fresh  bool
 	led    uint64        // the term in which it was seen to act as the leader last
@@ -174,6 +177,7 @@ func (m *machine) powerOff(why string) {
 	}
 	m.runs, m.runOrder, m.started = map[string]*run{}, nil, map[string]agents.Start{}
 	m.fed, m.hangs, m.frozen, m.resumable = 0, false, false, 0
+	m.tools.clear()
 	m.w.ledger.down(m)
 }
 
@@ -209,6 +213,7 @@ func (m *machine) start() {
 	n, err := node.New(node.Config{
 		Name: m.name, NodeID: m.id, RaftID: m.raft, Incarnation: p.inc, Boot: fmt.Sprintf("%s-%d", m.name, m.boot),
 		Storage: log, State: state, Replica: settings, Known: m.known, KnownLinks: linkNames[:], Watchdog: w.power.watchdog(), SharedDisk: w.power.kind == fenceDisk,
+		Backlog: m.tools.backlog,
 		Resumes: m.resumable != 0 && w.now < m.resumable+node.ResumeWithin,
 	}, 0, p.wall())
 	if err != nil {
@@ -438,6 +443,7 @@ func (p *process) output(out node.Output) {
 		w.violate("contract", "%s: the node ends: %v", m.name, out.Err)
 		return
 	}
+	p.checkAttributes(&out)
 	w.mix(uint64(w.now))
 	w.mix(uint64(m.id))
 	for i := range out.Notes {
@@ -523,6 +529,7 @@ func (p *process) output(out node.Output) {
 		w.tell("%s has left in order", m.name)
 		w.hit("node left")
 		w.ledger.left(m)
+		m.tools.clear()
 		m.fed = 0 // the runner closes it in order
 		m.kill(true)
 		m.restart(w.between(time.Second, 5*time.Second))

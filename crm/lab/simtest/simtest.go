@@ -23,6 +23,7 @@
 //   - I17 no secret parameter is in notes or status; I18 at rest no run and no request is left over
 //   - I19 a majority that is fully connected answers requests in time, and brings the services back whatever stays wrong with one machine
 //   - I20 no fencing before the first fault or minutes after the last, nor of a machine that boots after all have lost their power
+//   - I30 a write of an agent to its node's attribute is answered in time and visible at once; it reaches the log once, in order, and before a promotion
 //
 // A failing run is shown with the fewest faults with which it still fails (Shrink).
 //
@@ -59,6 +60,8 @@ type Config struct {
 	Faults, Settle time.Duration
 	// Long, when not 0, is a time with single faults minutes apart; those of Faults come as a storm somewhere in it.
 	Long time.Duration
+	// Tools has the agent of the promotable clone write attributes of its node in each operation.
+	Tools bool
 	// Lasting has the faults followed by some that strike one machine and stay.
 	Lasting bool
 	// Only, when not empty, restricts the faults to those with these names; Keep, when not nil, to those with these numbers
@@ -207,6 +210,7 @@ func (w *world) scenario() {
 		return
 	}
 	w.finalState()
+	w.attributesAtRest()
 	// At rest it stays at rest: what would still happen now would happen for ever. Only a witness gets its vote as late as a minute after it came.
 	index, fences, voters := w.machines[0].proc.n.State().Index, len(w.power.log), w.voters()
 	if !w.run(max(w.now+quiet, minLength)) {

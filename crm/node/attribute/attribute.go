@@ -6,6 +6,8 @@
 // Timers is a duty of the leader, made anew for each term, so that a new leader lets what waits wait for the whole
 // time again. It is a state machine without goroutine, clock or I/O; times are monotonic. Queries, and what changes
 // are to mean, are the business of package command.
+//
+// Backlog, a state machine of the same kind on every node, lets agents write their node's attributes without a leader.
 package attribute
 
 import (

@@ -137,6 +137,11 @@ func (n *State) apply(e *Entry, out *Outcome) error {
 			return err
 		}
 	}
+	if e.Guard != nil {
+		if err := n.passGuard(e.Origin, e.Guard); err != nil {
+			return err
+		}
+	}
 	return k.apply(n, e, out)
 }
 

@@ -243,6 +243,15 @@ func (n *State) dropAttributes(node string) {
 // Adds reports whether the change adds to the old value, so that to make it twice is not the same as once.
 func (a *Attribute) Adds() bool { return a.Value == "value++" || strings.HasPrefix(a.Value, "value+=") }
 
+// Orders reports whether the attribute tells the cluster to do something with the node.
+func (a *Attribute) Orders() bool {
+	switch a.Name {
+	case "terminate", "shutdown", "maintenance", standbyAttribute, quarantineAttribute, cib.BootedAttribute, UnfenceAttribute:
+		return true
+	}
+	return false
+}
+
 // expand works out "value++" and "value+=N", which add to the old value; other values stand for themselves.
 func expand(old, value string) (string, error) {
 	add := cib.Score(1)

@@ -57,6 +57,8 @@ type Entry struct {
 	Time   int64  `cbor:"5,keyasint"` // milliseconds since 1970, by the proposer's clock
 	// Who is the client that the entry came from, as the kernel of the node named it that took the request; nil = the cluster itself.
 	Who *acl.Identity `cbor:"6,keyasint,omitempty" level:"2"`
+	// Guard refuses the entry unless the state is as its proposer saw it. Only nodes set it; nil = it is unconditional.
+	Guard *WriteGuard `cbor:"110,keyasint,omitempty" level:"4"`
 
 	Bootstrap    *Bootstrap        `cbor:"10,keyasint,omitempty"`
 	MemberAdd    *MemberAdd        `cbor:"11,keyasint,omitempty"`

@@ -121,6 +121,8 @@ type Member struct {
 	Lost []int64 `cbor:"22,keyasint,omitempty"`
 	// Asker is who asked last for the node to be fenced.
 	Asker string `cbor:"23,keyasint,omitempty"`
+	// LastWrite is the ID of the newest write of the node's attribute backlog that was applied. See WriteGuard.
+	LastWrite uint64 `cbor:"110,keyasint,omitempty" level:"4"`
 }
 
 // Token is an open join token; its secret is known only as a hash.

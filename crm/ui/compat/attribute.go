@@ -143,6 +143,9 @@ func attribute(f *frame, o *attributeOptions, args []string) int {
 			}
 			return nil
 		}
+		if section == "nodes" && c.leavesNode(o.node, o.name, edit) {
+			break
+		}
 		change := func() error { return c.changeOne(f.name+" "+o.name, scope, edit) }
 		err = repeatUnknown(change(), change)
 	default:

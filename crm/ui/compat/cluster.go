@@ -41,7 +41,7 @@ type cluster struct {
 
 // connect returns a client of the daemon that the environment names.
 func connect() *client.Client {
-	return remote.OrLocal(os.Getenv(remote.HostVariable), client.Socket(os.Getenv), os.Getenv)
+	return remote.OrLocal(os.Getenv(remote.HostVariable), client.Socket(os.Getenv), os.Getenv).Prompt()
 }
 
 // open loads the document. The returned function ends the work.

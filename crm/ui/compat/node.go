@@ -69,7 +69,7 @@ func crmNode(io IO, args []string) int {
 	}
 	reached := map[string]bool{l.Node: true}
 	for _, p := range l.Peers {
-		reached[p.Node] = p.State == "reachable" || p.State == "suspect"
+		reached[p.Node] = inPartition(&p, l.Quorate)
 	}
 	switch do {
 	case 'q':
@@ -138,4 +138,9 @@ func liveCIB() ([]byte, error) {
 		return c.client.CIB(c.ctx, false)
 	}
 	return cibxml.Write(c.doc, cibxml.Options{Plain: true}), nil
+}
+
+// inPartition reports whether this node reaches a peer. Of one without links it knows only what the leader says.
+func inPartition(p *api.Peer, quorate bool) bool {
+	return (p.State == "reachable" || p.State == "suspect" || p.State == "leaving") && (quorate || len(p.Links) > 0)
 }

@@ -68,6 +68,7 @@ type timingView struct {
 	Contradictions []string   `json:"contradictions"`
 
 	Budget *budgetView `json:"budget,omitempty"`
+	Limits []limitView `json:"limits"`
 }
 
 type lossView struct {
@@ -84,6 +85,7 @@ type spanView struct {
 
 func viewTiming(st *command.State, leader string, now time.Time) (*timingView, error) {
 	v := &timingView{Nodes: []lossView{}, Contradictions: append([]string{}, contradictions(st)...)}
+	v.Limits = viewLimits(st.Document)
 	var over string
 	if v.Budget, over = viewBudget(st); over != "" {
 		v.Contradictions = append(v.Contradictions, over)
@@ -116,6 +118,7 @@ func (v *timingView) print(w io.Writer) {
 		}
 	}
 	fmt.Fprintln(w, "These are time-outs: a device that answers, and services that start, are as fast as they are.")
+	printLimits(w, v.Limits)
 	if v.Budget != nil {
 		fmt.Fprintln(w, v.Budget.text())
 	}
