@@ -80,8 +80,12 @@ var rules = []struct {
 	{[]string{"crm/base/"}, nil, []string{module}, "the small leaves import nothing of ours"},
 	{[]string{"crm/", "membership", "membership/", "fencing", "fencing/", "agents", "agents/", "transport", "transport/"}, []string{"crm/ui/"}, []string{module + "crm/ui/"},
 		"front ends parse and print; nothing below them uses them"},
-	{[]string{"crm/"}, []string{"crm/ui/", "crm/lab", "crm/lab/", "crm/daemon", "crm/daemon/", "crm/admin/", "crm/api/server"}, []string{module + "crm/admin/"},
+	{[]string{"crm/"}, []string{"crm/ui/", "crm/lab", "crm/lab/", "crm/daemon", "crm/daemon/", "crm/admin/", "crm/api/server"}, []string{module + "crm/admin", module + "crm/admin/"},
 		"what operators ask is called by the front ends, the API's server and the daemon, and stands on the API's client and editor"},
+	{[]string{"crm/admin", "crm/admin/", "crm/api", "crm/api/client", "crm/api/client/", "crm/api/editor"}, nil, []string{module + "crm/api/server"},
+		"the order is api/server, admin, api/editor, api/client, api: each calls those after it"},
+	{[]string{"crm/api", "crm/api/client", "crm/api/client/"}, nil, []string{module + "crm/api/editor"}, "the editor stands on the client"},
+	{[]string{"crm/api"}, nil, []string{module + "crm/api/"}, "the protocol knows neither of its ends"},
 	{[]string{"crm/"}, []string{"crm/ui/", "crm/lab", "crm/lab/", "crm/daemon", "crm/daemon/", "crm/admin/", "crm/node", "crm/node/"}, []string{module + "crm/node", module + "crm/node/"},
 		"the API, the store, the policy and the document know nothing of the node that uses them"},
 }

@@ -22,25 +22,26 @@ type Parameter struct{ Name, Help string }
 
 // Paths of version 2. The others are those of version 1 with another number.
 const (
-	PathCluster    = "/v2/cluster"
-	PathNodes      = "/v2/nodes"
-	PathLinks      = "/v2/links"
-	PathResources  = "/v2/resources"
-	PathFailures   = "/v2/failures"
-	PathOperations = "/v2/operations"
-	PathDecisions  = "/v2/decisions"
-	PathClients    = "/v2/clients"
-	PathMessages   = "/v2/messages"
-	PathDefinition = "/v2/configuration"
-	PathNodeOrder  = "/v2/nodes/order"
-	PathResourceDo = "/v2/resources/order"
-	PathEvents2    = "/v2/events"
-	PathAccess2    = "/v2/access"
-	PathAgents2    = "/v2/agents"
-	PathMetadata2  = "/v2/agents/metadata"
-	PathToken2     = "/v2/token"
-	PathRun2       = "/v2/run"
-	PathAlert2     = "/v2/alerts/test"
+	PathCluster     = "/v2/cluster"
+	PathNodes       = "/v2/nodes"
+	PathLinks       = "/v2/links"
+	PathResources   = "/v2/resources"
+	PathFailures    = "/v2/failures"
+	PathOperations  = "/v2/operations"
+	PathDecisions   = "/v2/decisions"
+	PathClients     = "/v2/clients"
+	PathMessages    = "/v2/messages"
+	PathDefinition  = "/v2/configuration"
+	PathNodeOrder   = "/v2/nodes/order"
+	PathResourceDo  = "/v2/resources/order"
+	PathTicketOrder = "/v2/tickets/order"
+	PathEvents2     = "/v2/events"
+	PathAccess2     = "/v2/access"
+	PathAgents2     = "/v2/agents"
+	PathMetadata2   = "/v2/agents/metadata"
+	PathToken2      = "/v2/token"
+	PathRun2        = "/v2/run"
+	PathAlert2      = "/v2/alerts/test"
 	// Certificates of clients on other machines.
 	PathCertificates = "/v2/certificates"
 	PathRevoke       = "/v2/certificates/revoke"
@@ -56,9 +57,10 @@ var Routes = []Route{
 	{Endpoint: Endpoint{"GET", PathResources, acl.StatusRead, "Resources with where they are active; groups and clones have theirs in them."}, Out: []Resource{}},
 	{Endpoint: Endpoint{"GET", PathFailures, acl.StatusRead, "Operations that failed and were not cleaned up."}, Out: []Failure{}},
 	{Endpoint: Endpoint{"GET", PathOperations, acl.StatusRead, "Operations that are under way."}, Out: []Operation{}},
-	{Endpoint: Endpoint{"POST", PathResourceDo, "", "Start, stop, move or clean up a resource, or have the cluster manage it or leave it alone. It answers when the order is recorded; events tell what comes of it."},
+	{Endpoint: Endpoint{"POST", PathResourceDo, "", "Start, stop, restart, move or clean up a resource, or have the cluster manage it or leave it alone. It answers when the order is recorded; events tell what comes of it. A restart answers when the resource runs again."},
 		In: ResourceOrder{}, Out: ProposeReply{}},
-	{Endpoint: Endpoint{"POST", PathNodeOrder, "", "Put a node in or out of standby or maintenance."}, In: NodeOrder{}, Out: ProposeReply{}},
+	{Endpoint: Endpoint{"POST", PathNodeOrder, "", "Put a node in or out of standby or maintenance, have it fenced, or confirm that it is off."}, In: NodeOrder{}, Out: ProposeReply{}},
+	{Endpoint: Endpoint{"POST", PathTicketOrder, "", "Grant, revoke or change a ticket."}, In: TicketOrder{}, Out: ProposeReply{}},
 	{Endpoint: Endpoint{"GET", PathEvents2, acl.ConfigRead, "What happens, as server-sent events, until the client goes. `status:read` is enough for all kinds but `config`."},
 		Query: []Parameter{{"after", "id of the last event that was seen: begin behind it"}, {"kind", "only these kinds, with commas between them"}, {"node", "only of this node"}, {"resource", "only of this resource, or of what is in this group or clone"}},
 		Out:   Event{}, Media: EventStream},
@@ -241,16 +243,25 @@ type RevokeRequest struct {
 // ResourceOrder tells what to do with a resource.
 type ResourceOrder struct {
 	Resource string `json:"resource"`
-	Order    string `json:"order"`            // start, stop, move, ban, clear (takes back moves and bans), manage, unmanage, cleanup
-	Node     string `json:"node,omitempty"`   // to move it to, or ban it from
-	Reason   string `json:"reason,omitempty"` // for the record
+	Order    string `json:"order"`              // start, stop, restart, promote, demote, move, ban, clear (takes back moves and bans), manage, unmanage, maintenance, ready, cleanup, refresh
+	Node     string `json:"node,omitempty"`     // to move it to, or ban it from; restart, clear, cleanup and refresh are for this node only
+	Reason   string `json:"reason,omitempty"`   // for the record
+	Lifetime int64  `json:"lifetime,omitempty"` // of a move or ban, in seconds; 0 = until it is cleared
 }
 
 // NodeOrder tells what to do with a node.
 type NodeOrder struct {
 	Node   string `json:"node"`
-	Order  string `json:"order"`            // standby, online, maintenance, ready
+	Order  string `json:"order"`            // standby, online, maintenance, ready, fence, clearstate (you have seen that it is off)
 	Reason string `json:"reason,omitempty"` // for the record
+}
+
+// TicketOrder tells what to do with a ticket.
+type TicketOrder struct {
+	Ticket    string `json:"ticket"`
+	Order     string `json:"order"`               // grant, revoke, standby, activate, set, delete (forgets all that was said of it)
+	Attribute string `json:"attribute,omitempty"` // that set changes
+	Value     string `json:"value,omitempty"`     // that set gives it; "" deletes it
 }
 
 // ErrorCode is a code of errors with what it means.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
@@ -37,10 +38,21 @@ func (b *Live) WaitIdle(ctx context.Context, limit time.Duration) error {
 // WaitFor waits until nothing is under way with some resources and what constraints tie to them, and the policy wants nothing more of them. Others are not
 // waited for: one that fails again and again keeps the cluster busy for good. No resources = WaitIdle.
 func (b *Live) WaitFor(ctx context.Context, limit time.Duration, resources []string) error {
+	return WaitFor(ctx, b.Client, limit, resources)
+}
+
+// Observer is a node that is asked how far the cluster is: a *client.Client, or the daemon itself.
+type Observer interface {
+	Local(ctx context.Context) (*api.Local, error)
+	State(ctx context.Context, stale bool) (*command.State, error)
+}
+
+// WaitFor is Live.WaitFor for any node.
+func WaitFor(ctx context.Context, node Observer, limit time.Duration, resources []string) error {
 	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	w := waiter{b: b, of: resources}
+	w := waiter{node: node, of: resources}
 	over := func() error {
 		if caller.Err() != nil {
 			return fmt.Errorf("interrupted: %s", w.reason())
@@ -69,7 +81,7 @@ func (b *Live) WaitFor(ctx context.Context, limit time.Duration, resources []str
 }
 
 type waiter struct {
-	b       *Live
+	node    Observer
 	of      []string
 	leader  string // that decides; "" = none has quorum
 	looks   int    // since the last that was at single resources
@@ -84,7 +96,7 @@ type waiter struct {
 const mostGone = int(15 * time.Second / pollTime)
 
 func (w *waiter) look(ctx context.Context) (idle bool, err error) {
-	l, err := w.b.Client.Local(ctx)
+	l, err := w.node.Local(ctx)
 	if w.leader = ""; err == nil && l.Quorate {
 		w.leader = l.Leader
 	}
@@ -112,7 +124,7 @@ func (w *waiter) look(ctx context.Context) (idle bool, err error) {
 		w.why = ""
 		return l.Idle, nil
 	}
-	st, err := w.b.Client.State(ctx, false)
+	st, err := w.node.State(ctx, false)
 	switch {
 	case err != nil || st.Document == nil:
 		w.why = "the state cannot be read"
@@ -140,7 +152,7 @@ func (w *waiter) lookAt(ctx context.Context) (done bool, err error) {
 	if w.looks++; w.looks%partLooks != 0 || w.leader == "" {
 		return false, nil
 	}
-	st, err := w.b.Client.State(ctx, false)
+	st, err := w.node.State(ctx, false)
 	if err != nil || st.Document == nil {
 		return false, nil // look says what is wrong
 	}
@@ -210,7 +222,7 @@ func (w *waiter) reason() string {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), reasonTime)
 	defer cancel()
-	st, err := w.b.Client.State(ctx, true)
+	st, err := w.node.State(ctx, true)
 	if ctx.Err() != nil {
 		return client.ErrSilent.Error()
 	}

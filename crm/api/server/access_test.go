@@ -202,8 +202,10 @@ func TestAccess_EachEndpoint(t *testing.T) {
 		api.PathAccess2: "monitor reader operator fencer admin security nobody", api.PathAgents2: "reader admin", api.PathMetadata2: "reader admin",
 		api.PathCertificates: "GET: admin security; POST: security", api.PathRevoke: "security", api.PathAudit: "security", api.PathTrace: "admin",
 		api.PathToken2: "security", api.PathRun2: "admin", api.PathAlert2: "admin", api.PathResourceDo: "operator admin", api.PathNodeOrder: "operator admin",
+		api.PathTicketOrder: "admin",
 	}
 	bodies := map[string]any{api.PathResourceDo: api.ResourceOrder{Resource: "web", Order: "stop"}, api.PathNodeOrder: api.NodeOrder{Node: "n1", Order: "standby"},
+		api.PathTicketOrder:  api.TicketOrder{Ticket: "t", Order: "grant"},
 		api.PathCertificates: api.CertificateRequest{Name: "joe"}, api.PathRevoke: api.RevokeRequest{Of: "ann"}}
 	queries := map[string]string{api.PathMetadata2: "?agent=ocf:heartbeat:Dummy"}
 	for _, rt := range api.Routes {

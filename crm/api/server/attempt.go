@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
@@ -36,13 +38,13 @@ func (s *Server) attempt(r *http.Request, p *acl.Policy, id acl.Identity) *acl.D
 	}
 	out := &acl.DeniedError{Identity: id}
 	switch r.URL.Path {
-	case api.PathResourceDo:
-		if o := new(api.ResourceOrder); read(r, o) == nil {
-			out.Verb, out.Object = resourceOrders[o.Order].verb, acl.Object{o.Resource}
+	case api.PathResourceDo, api.PathNodeOrder, api.PathTicketOrder:
+		q, err := readOrder(r)
+		if err != nil {
+			return nil
 		}
-	case api.PathNodeOrder:
-		if o := new(api.NodeOrder); read(r, o) == nil {
-			out.Verb, out.Object = nodeOrders[o.Order].verb, acl.Object{"node:" + o.Node}
+		if o, err := ops.Find(q.Target, q.Order); err == nil {
+			out.Verb, out.Object = o.Verb, acl.Object{orderObject(q)}
 		}
 	case api.PathPropose:
 		e, err := readEntry(r)
@@ -56,9 +58,9 @@ func (s *Server) attempt(r *http.Request, p *acl.Policy, id acl.Identity) *acl.D
 	if len(out.Object) > 0 {
 		// Equal refusals are counted, and others recorded: names that are made up must not fill the audit log.
 		if node, ok := strings.CutPrefix(out.Object[0], "node:"); ok {
-			_, err = findNode(&st.Document.Config, node)
+			_, err = admin.FindNode(st.Document, node)
 		} else {
-			_, err = findResource(&st.Document.Config, out.Object[0])
+			_, err = admin.FindResource(st.Document, out.Object[0])
 		}
 		if err != nil {
 			out.Object = nil

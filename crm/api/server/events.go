@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 )
@@ -181,7 +182,7 @@ func (s *Server) members(ctx context.Context, resource string, numbered bool) fu
 			return
 		}
 		revision = st.Revision
-		if r, err := findResource(&st.Document.Config, resource); err == nil && r.Kind != cib.Primitive {
+		if r, err := admin.FindResource(st.Document, resource); err == nil && r.Kind != cib.Primitive {
 			ids = primitivesOf(r)
 		}
 	}
@@ -245,4 +246,14 @@ func (s *stream) send(text []byte) error {
 		return err
 	}
 	return s.out.Flush()
+}
+
+// primitivesOf names the primitives that a resource is or has in it.
+func primitivesOf(r *cib.Resource) (ids []string) {
+	cib.EachResource(&cib.Configuration{Resources: []*cib.Resource{r}}, func(x, _ *cib.Resource) {
+		if x.Kind == cib.Primitive {
+			ids = append(ids, x.ID)
+		}
+	})
+	return ids
 }

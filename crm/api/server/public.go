@@ -38,7 +38,7 @@ func (s *Server) public() map[string]handler {
 			}
 			return s.certify(w, r, id)
 		},
-		api.PathAudit: s.records, api.PathTrace: s.traces, api.PathRevoke: s.revoke, api.PathResourceDo: s.orderResource, api.PathNodeOrder: s.orderNode,
+		api.PathAudit: s.records, api.PathTrace: s.traces, api.PathRevoke: s.revoke, api.PathResourceDo: s.order, api.PathNodeOrder: s.order, api.PathTicketOrder: s.order,
 		api.PathNodes: s.viewed(func(c *model.Cluster, _ bool) any {
 			list := []api.Node{}
 			for _, n := range c.Nodes {

@@ -369,6 +369,10 @@ func (s *Server) denied(err error, endpoint string) error {
 
 // reply turns an error into its answer.
 func (s *Server) reply(w http.ResponseWriter, err error) {
+	if status, reply, ok := adminReply(err); ok {
+		s.fail(w, status, reply)
+		return
+	}
 	var denied *acl.DeniedError
 	var conflict *command.ConflictError
 	var state *StateError

@@ -33,10 +33,10 @@ func crmadmin(stdio IO, args []string) int {
 	if err := o.begin(f, args); err != nil {
 		return f.failed(err)
 	}
-	return o.end(admin(&o, what, argument, export, quiet))
+	return o.end(runAdmin(&o, what, argument, export, quiet))
 }
 
-func admin(o *output, what, argument string, export, quiet bool) error {
+func runAdmin(o *output, what, argument string, export, quiet bool) error {
 	c, end, err := openView()
 	if err != nil {
 		return err

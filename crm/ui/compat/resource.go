@@ -182,13 +182,13 @@ func (o *resourceOptions) run() error {
 	case "move", "ban":
 		return o.place(c, r)
 	case "clear":
-		return o.clear(c)
+		return o.clear(c, r)
 	case "delete":
 		return o.delete(c)
 	case "cleanup", "refresh":
 		return o.cleanup(c, v, r)
 	case "restart":
-		return o.restart(c, v, r)
+		return o.restart(c, r)
 	case "digests":
 		return o.digests(c, v, r)
 	case "fail":

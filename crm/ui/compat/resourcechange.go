@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,10 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
-	"github.com/quorate/quorate/crm/rule"
 	"github.com/quorate/quorate/crm/rule/iso8601"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -143,11 +145,17 @@ func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
 	if slices.Equal(places, []string{o.node}) && !o.force && !o.promoted {
 		return coded(exitExists, "Error performing operation: Requested item already exists: %s is on %s already", o.id, o.node)
 	}
-	return c.change(o.message()+" to "+o.node, func(doc *cib.Document) error {
-		ban := "cli-ban-" + o.id + "-on-" + o.node
-		doc.Config.Constraints = slices.DeleteFunc(doc.Config.Constraints, func(k cib.Constraint) bool { return k.ID == ban })
-		return o.constrain(doc, "prefer", "cli-prefer-"+o.id, o.node, "INFINITY", end)
-	})
+	_, err = c.order(o.request(r, ops.Request{Order: "move", Node: o.node, Until: end, Message: o.message() + " to " + o.node}))
+	return err
+}
+
+// request completes an order for a resource. An instance stands for its primitive.
+func (o *resourceOptions) request(r *model.Resource, q ops.Request) ops.Request {
+	q.Target, q.Promoted, q.Message = ops.Resource, o.promoted, cmp.Or(q.Message, o.message())
+	if r != nil {
+		q.Names = []string{cmp.Or(r.ConfigID, r.ID)}
+	}
+	return q
 }
 
 // here is the node that --move and --ban mean when they name none.
@@ -175,11 +183,8 @@ func activeOn(r *model.Resource, promoted bool) (names []string) {
 	return names
 }
 
-func (o *resourceOptions) banFrom(c *cluster, r *model.Resource, node, end string) error {
-	id := "cli-ban-" + o.id + "-on-" + node
-	err := c.change(o.message()+" from "+node, func(doc *cib.Document) error {
-		return o.constrain(doc, "ban", id, node, "-INFINITY", end)
-	})
+func (o *resourceOptions) banFrom(c *cluster, r *model.Resource, node string, end time.Time) error {
+	done, err := c.order(o.request(r, ops.Request{Order: "ban", Node: node, Until: end, Message: o.message() + " from " + node}))
 	if err == nil && !o.quiet {
 		what := "running"
 		if o.promoted {
@@ -187,98 +192,39 @@ func (o *resourceOptions) banFrom(c *cluster, r *model.Resource, node, end strin
 		}
 		o.printf("WARNING: Creating rsc_location constraint '%s' with a score of -INFINITY for resource %s on %s.\n"+
 			"\tThis will prevent %s from %s on %s until the constraint is removed using the clear option or by editing the CIB with an appropriate tool\n"+
-			"\tThis will be the case even if %s is the last node in the cluster\n", id, o.id, node, o.id, what, node, node)
+			"\tThis will be the case even if %s is the last node in the cluster\n", done.Constraints[0], o.id, node, o.id, what, node, node)
 	}
 	return err
 }
 
-// constrain puts a location constraint in place of an older one with the same id.
-func (o *resourceOptions) constrain(doc *cib.Document, what, id, node, score, end string) error {
-	r, _, err := findResource(doc, o.id)
-	if err != nil {
-		return err
-	}
-	k := cib.Constraint{Kind: cib.Location, ID: id, Resource: r.ID, Role: "Started"}
-	if o.promoted {
-		k.Role = "Promoted"
-	}
-	if end == "" {
-		k.Node, k.Score = node, score
-	} else {
-		k.Rules = []rule.Rule{{ID: "cli-" + what + "-rule-" + r.ID, Score: score, BooleanOp: "and", Conditions: []rule.Condition{
-			{Attribute: &rule.AttributeExpression{ID: "cli-" + what + "-expr-" + r.ID, Attribute: "#uname", Operation: "eq", Value: node, HasValue: true, Type: "string"}},
-			{Date: &rule.DateExpression{ID: "cli-" + what + "-lifetime-end-" + r.ID, Operation: "lt", End: end}},
-		}}}
-	}
-	doc.Config.Constraints = slices.DeleteFunc(doc.Config.Constraints, func(x cib.Constraint) bool { return x.ID == id })
-	doc.Config.Constraints = append(doc.Config.Constraints, k)
-	return nil
-}
-
-// constraintEnd is when the constraint ends by --lifetime; "" = never.
-func (o *resourceOptions) constraintEnd() (string, error) {
+// constraintEnd is when the constraint ends by --lifetime; zero = never.
+func (o *resourceOptions) constraintEnd() (time.Time, error) {
 	if o.lifetime == "" {
-		return "", nil
+		return time.Time{}, nil
 	}
 	d, err := iso8601.ParseDuration(o.lifetime)
 	if err != nil {
-		return "", coded(exitUsage, "--lifetime %s: %w", o.lifetime, err)
+		return time.Time{}, coded(exitUsage, "--lifetime %s: %w", o.lifetime, err)
 	}
-	end := d.AddTo(time.Now().UTC()).Format("2006-01-02 15:04:05Z")
+	end := d.AddTo(time.Now().UTC())
 	if !o.quiet {
-		o.printf("Migration will take effect until: %s\n", end)
+		o.printf("Migration will take effect until: %s\n", ops.EndText(end))
 	}
 	return end, nil
 }
 
 // clear takes back what --move and --ban did.
-func (o *resourceOptions) clear(c *cluster) error {
-	var gone []string
-	err := c.change(o.message(), func(doc *cib.Document) error {
-		gone = nil
-		doc.Config.Constraints = slices.DeleteFunc(doc.Config.Constraints, func(k cib.Constraint) bool {
-			if !o.clears(&k) {
-				return false
-			}
-			gone = append(gone, k.ID)
-			return true
-		})
-		return nil
-	})
+func (o *resourceOptions) clear(c *cluster, r *model.Resource) error {
+	done, err := c.order(o.request(r, ops.Request{Order: "clear", Node: o.node, Expired: o.expired, AnyMove: o.force}))
+	if errors.Is(err, errNotSet) {
+		return nil // what the cluster makes of a bundle has no constraints
+	}
 	if err == nil && !o.quiet {
-		for _, id := range gone {
+		for _, id := range done.Constraints {
 			o.printf("Removing constraint: %s\n", id)
 		}
 	}
 	return err
-}
-
-// clears reports whether --clear removes the constraint.
-func (o *resourceOptions) clears(k *cib.Constraint) bool {
-	prefer, ban := k.ID == "cli-prefer-"+o.id, strings.HasPrefix(k.ID, "cli-ban-"+o.id+"-on-")
-	node, end := k.Node, ""
-	for i := range k.Rules {
-		for _, x := range k.Rules[i].Conditions {
-			if x.Attribute != nil && x.Attribute.Attribute == "#uname" {
-				node = x.Attribute.Value
-			}
-			if x.Date != nil {
-				end = x.Date.End
-			}
-		}
-	}
-	switch {
-	case k.Kind != cib.Location || !prefer && !ban || k.Resource != o.id:
-		return false
-	case o.promoted && k.Role != "Promoted" && k.Role != "Master":
-		return false
-	case o.node != "" && !strings.EqualFold(node, o.node) && !(prefer && o.force):
-		return false
-	case !o.expired:
-		return true
-	}
-	t, err := iso8601.ParseDate(end, time.Now(), time.Local)
-	return err == nil && t.Before(time.Now())
 }
 
 // delete removes a resource of the named kind.
@@ -300,48 +246,29 @@ func (o *resourceOptions) delete(c *cluster) error {
 	})
 }
 
-// cleanup forgets history, so that the cluster looks again.
+// cleanup forgets history, so that the cluster looks again. On a file it only says what it would do, as the field's tool does.
 func (o *resourceOptions) cleanup(c *cluster, v *model.Cluster, r *model.Resource) error {
-	f := command.Forget{Node: o.node, OnlyFailed: o.what == "cleanup"}
-	if o.interval != "" || o.operation != "" {
-		ms, err := parseInterval(o.interval)
-		if err != nil {
-			return coded(exitUsage, "--interval: %w", err)
-		}
-		f.Operation, f.IntervalMS = o.operation, ms
-	}
-	names := []string{""}
 	if r != nil {
-		names = historyNames(c.doc, o.top(r))
+		r = o.top(r)
 	}
-	for _, name := range names {
-		f.Resource = name
-		if err := c.forget(f); err != nil {
-			return err
-		}
+	q := o.request(r, ops.Request{Order: o.what, Node: o.node, Operation: o.operation})
+	var err error
+	if q.IntervalMS, err = parseInterval(o.interval); err != nil {
+		return coded(exitUsage, "--interval: %w", err)
+	}
+	done := &ops.Result{}
+	if c.client == nil {
+		done.Resources, err = ops.HistoryNames(admin.FileView(c.doc), q.Names)
+	} else {
+		done, err = c.order(q)
+	}
+	if err != nil {
+		return err
+	}
+	for _, name := range done.Resources {
 		o.sayForgotten(c, v, name)
 	}
 	return nil
-}
-
-// historyNames are the names under which the history may know the primitives of r.
-func historyNames(doc *cib.Document, r *model.Resource) (names []string) {
-	add := func(name string) {
-		if !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	eachPrimitive(r, func(p *model.Resource) {
-		add(p.ConfigID)
-		for i := range doc.Status.Nodes {
-			for _, h := range doc.Status.Nodes[i].History {
-				if base, _, numbered := strings.Cut(h.ID, ":"); numbered && base == p.ConfigID {
-					add(h.ID)
-				}
-			}
-		}
-	})
-	return names
 }
 
 func (o *resourceOptions) sayForgotten(c *cluster, v *model.Cluster, name string) {
@@ -379,17 +306,12 @@ func parseInterval(s string) (int64, error) {
 
 // waitIdle waits until the cluster has nothing more to do.
 func (c *cluster) waitIdle(limit time.Duration) error {
-	return c.waitIdleUntil(context.Background(), limit)
-}
-
-// waitIdleUntil waits for some resources; none = the whole cluster.
-func (c *cluster) waitIdleUntil(ctx context.Context, limit time.Duration, resources ...string) error {
 	live, ok := c.backend.(*editor.Live)
 	if !ok {
 		return errNeedsCluster
 	}
 	// The wait has a limit of its own, which may be longer than that of the tool's requests.
-	err := live.WaitFor(ctx, limit, resources)
+	err := live.WaitIdle(context.Background(), limit)
 	var busy *editor.BusyError
 	if errors.As(err, &busy) {
 		return &codeError{exitTimeout, err}
@@ -397,49 +319,18 @@ func (c *cluster) waitIdleUntil(ctx context.Context, limit time.Duration, resour
 	return err
 }
 
-// restart stops a resource by its target-role, waits, and lets it go again.
-func (o *resourceOptions) restart(c *cluster, v *model.Cluster, r *model.Resource) error {
-	if len(activeOn(r, false)) == 0 {
+// restart stops a resource, waits, and starts it again. With a node, of a clone only the instances there are restarted.
+func (o *resourceOptions) restart(c *cluster, r *model.Resource) error {
+	switch places := activeOn(r, false); {
+	case len(places) == 0:
 		return coded(exitNoSuch, "%s is not running anywhere and so cannot be restarted", o.id)
-	}
-	if c.client == nil {
-		return errNeedsCluster
-	}
-	deadline := time.Now().Add(o.timeout)
-	var before string
-	var had bool
-	set := func(value string, present bool) error {
-		return c.change(o.message(), func(doc *cib.Document) error {
-			x, parent, err := findResource(doc, o.id)
-			if err != nil {
-				return err
-			}
-			if parent != nil && parent.Kind == cib.Clone && !o.force {
-				x = parent
-			}
-			if value == "Stopped" && present {
-				before, had = cib.Value(x.Meta, "target-role")
-			}
-			if present {
-				cib.SetOption(&doc.Config, &x.Meta, cib.CanonicalMeta, x.ID+"-meta_attributes", "target-role", value)
-				return nil
-			}
-			cib.DeleteValue(x.Meta, "target-role")
-			x.Meta = slices.DeleteFunc(x.Meta, func(s cib.AttributeSet) bool { return len(s.Pairs)+len(s.Rules) == 0 && s.IDRef == "" })
-			return nil
-		})
+	case o.node != "" && !slices.Contains(places, o.node):
+		return coded(exitNoSuch, "%s is not running on %s and so cannot be restarted", o.id, o.node)
 	}
 	ctx, end := editor.UntilInterrupted(context.Background())
 	defer end()
-	if err := set("Stopped", true); err != nil {
-		return err
-	}
-	stopped := c.waitIdleUntil(ctx, time.Until(deadline), o.id)
-	// It is let go again also when the stop took too long or was broken off.
-	if err := set(before, had); err != nil || stopped != nil {
-		return errors.Join(stopped, err)
-	}
-	return c.waitIdleUntil(ctx, time.Until(deadline), o.id)
+	_, err := c.orderUntil(ctx, o.request(r, ops.Request{Order: "restart", Node: o.node, Timeout: o.timeout}))
+	return err
 }
 
 // agents lists agents, or shows the metadata of one, as the node's runner finds them.

@@ -5,12 +5,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"
-	"github.com/quorate/quorate/crm/store/command"
 )
 
 // ticketOptions are the options of crm_ticket.
@@ -84,12 +83,7 @@ func (o *ticketOptions) run(f *frame, reading bool) error {
 	if o.what == "cleanup" && at < 0 {
 		return coded(exitNoSuch, "No such ticket '%s'", o.id)
 	}
-	var t cib.TicketState
-	if at >= 0 {
-		t = c.doc.Status.Tickets[at]
-		t.Extra = slices.Clone(t.Extra)
-	}
-	t.ID = o.id
+	t, _ := ops.FindTicket(c.doc, o.id) // one that is not known yet has no attributes
 	switch o.what {
 	case "constraints":
 		found := false
@@ -114,12 +108,13 @@ func (o *ticketOptions) run(f *frame, reading bool) error {
 		fmt.Fprintln(f.io.Out, value)
 		return nil
 	}
-	if err := o.change(&t, at >= 0); err != nil {
+	r, err := o.request(&t)
+	if err != nil {
 		return err
 	}
 	if c.client != nil {
-		err = c.propose(&command.Entry{Kind: command.KindTickets, Tickets: []cib.TicketState{t}})
-	} else {
+		_, err = c.order(*r)
+	} else if t, err = ops.ChangedTicket(c.doc, r); err == nil {
 		err = c.editStatus(func(_ *cib.Document, ed *cib.Editor) error {
 			list := slices.Clone(ed.Document().Status.Tickets)
 			switch {
@@ -140,51 +135,24 @@ func (o *ticketOptions) run(f *frame, reading bool) error {
 	return err
 }
 
-// change carries the command out on a ticket.
-func (o *ticketOptions) change(t *cib.TicketState, exists bool) error {
-	set := func(name, value string) {
-		switch name {
-		case "granted":
-			t.Granted = value
-			if cib.IsTrue(value) {
-				t.LastGranted = strconv.FormatInt(time.Now().Unix(), 10)
-			}
-		case "standby":
-			t.Standby = value
-		case "last-granted":
-			t.LastGranted = value
-		default:
-			t.Extra = slices.DeleteFunc(t.Extra, func(a cib.Attr) bool { return a.Name == name })
-			if value != "" {
-				t.Extra = append(t.Extra, cib.Attr{Name: name, Value: value})
-			}
-		}
-	}
+// request is the order that the command stands for. What may stop resources, or run them twice, needs --force.
+func (o *ticketOptions) request(t *cib.TicketState) (*ops.Request, error) {
 	revoking := o.what == "revoke" || o.what == "cleanup" && cib.IsTrue(t.Granted) || o.attribute == "granted" && (o.what == "delete" || o.what == "set" && !cib.IsTrue(o.value))
 	granting := o.what == "grant" || o.attribute == "granted" && o.what == "set" && cib.IsTrue(o.value)
 	switch {
 	case revoking && !o.force:
-		return coded(exitNoPermission, "Ticket modification not allowed: revoking '%s' can trigger the loss-policy of what depends on it; make it standby first (--standby), or say --force", o.id)
+		return nil, coded(exitNoPermission, "Ticket modification not allowed: revoking '%s' can trigger the loss-policy of what depends on it; make it standby first (--standby), or say --force", o.id)
 	case granting && !o.force:
-		return coded(exitNoPermission, "Ticket modification not allowed: this tool cannot know whether '%s' is granted to another site; check that it is not, and say --force", o.id)
+		return nil, coded(exitNoPermission, "Ticket modification not allowed: this tool cannot know whether '%s' is granted to another site; check that it is not, and say --force", o.id)
 	}
+	r := &ops.Request{Target: ops.Ticket, Order: o.what, Names: []string{o.id}, Attribute: o.attribute, Value: o.value}
 	switch o.what {
-	case "grant":
-		set("granted", "true")
-	case "revoke":
-		set("granted", "false")
-	case "standby":
-		set("standby", "true")
-	case "activate":
-		set("standby", "false")
-	case "set":
-		set(o.attribute, o.value)
 	case "delete":
-		set(o.attribute, "")
+		r.Order, r.Value = "set", ""
 	case "cleanup":
-		*t = cib.TicketState{ID: t.ID}
+		r.Order = "delete"
 	}
-	return nil
+	return r, nil
 }
 
 func ticketAttribute(t *cib.TicketState, name string) (string, bool) {

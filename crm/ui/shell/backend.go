@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	remoteclient "github.com/quorate/quorate/crm/api/client/remote"
@@ -129,10 +130,13 @@ func (s *Shell) store(ctx context.Context, base *editor.Snapshot, changes []cib.
 // explain adds what to do next to errors of the cluster.
 func explain(err error) error {
 	var e *client.Error
+	var refusal *admin.Error
 	var invalid *editor.InvalidError
 	switch {
 	case err == nil:
 		return nil
+	case errors.As(err, &refusal) && refusal.Hint != "":
+		return coded(refusal.Code, err, refusal.Hint)
 	case errors.Is(err, client.ErrNotRunning):
 		return hint(err, "start it with \"crm cluster start\", or work on a file with CIB_file=FILE")
 	case errors.Is(err, client.ErrSilent):

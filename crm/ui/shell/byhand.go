@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -51,7 +52,7 @@ func (s *Shell) cmdMaintenanceAction(c *call) error {
 	if err != nil {
 		return err
 	}
-	if _, err := mustFind(st.Document, base(resource)); err != nil {
+	if _, err := admin.FindResource(st.Document, base(resource)); err != nil {
 		return err
 	}
 	where := ""
@@ -222,7 +223,7 @@ func splitTest(doc *cib.Document, all, args []string) (list []probation, nodes [
 			nodes = append(nodes, id)
 			continue
 		}
-		r, err := mustFind(doc, id)
+		r, err := admin.FindResource(doc, id)
 		if err != nil {
 			return nil, nil, hint(err, "the nodes that are online are %s", strings.Join(all, ", "))
 		}

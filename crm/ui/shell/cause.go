@@ -7,6 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -54,8 +55,8 @@ func causeOf(err error) string {
 	if h, ok := errors.AsType[*hinted](err); ok && h.code != "" {
 		return h.code
 	}
-	if e, ok := errors.AsType[*client.Error](err); ok && findCode(e.Reply.Code) != nil {
-		return e.Reply.Code
+	if code := admin.Code(err); findCode(code) != nil {
+		return code
 	}
 	if f, ok := errors.AsType[*codedError](err); ok {
 		return f.code

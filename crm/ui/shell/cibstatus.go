@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -69,7 +71,7 @@ func (s *Shell) cmdPretendNode(c *call) error {
 	if err != nil {
 		return err
 	}
-	n, err := findNode(snap.Doc, c.args[0])
+	n, err := admin.FindNode(snap.Doc, c.args[0])
 	if err != nil {
 		return err
 	}
@@ -112,7 +114,7 @@ func (s *Shell) cmdPretendOp(c *call) error {
 	if err != nil {
 		return err
 	}
-	r, err := mustFind(snap.Doc, strings.SplitN(c.args[1], ":", 2)[0])
+	r, err := admin.FindResource(snap.Doc, strings.SplitN(c.args[1], ":", 2)[0])
 	if err != nil {
 		return err
 	}
@@ -125,17 +127,13 @@ func (s *Shell) cmdPretendOp(c *call) error {
 	}
 	var node string
 	if len(c.args) == 4 {
-		n, err := findNode(snap.Doc, c.args[3])
+		n, err := admin.FindNode(snap.Doc, c.args[3])
 		if err != nil {
 			return err
 		}
 		node = n.Name
-	} else if here, err := s.runsOn(c.ctx, r.ID); err != nil {
+	} else if node, err = ops.OnlyNode(admin.FileView(snap.Doc), r.ID, "of the operation"); err != nil {
 		return err
-	} else if len(here) == 1 {
-		node = here[0]
-	} else {
-		return nameNode(r.ID, here, "of the operation")
 	}
 	interval := int64(0)
 	switch {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/security"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
@@ -497,7 +498,7 @@ func (s *Shell) removeMember(ctx context.Context, cl *client.Client, name string
 		return nil
 	}
 	if snap, other := s.load(ctx); other == nil {
-		if _, unknown := findNode(snap.Doc, name); unknown != nil {
+		if _, unknown := admin.FindNode(snap.Doc, name); unknown != nil {
 			return unknown
 		}
 	}

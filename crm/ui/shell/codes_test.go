@@ -8,6 +8,7 @@ import (
 	"go/types"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,6 +21,7 @@ import (
 func TestErrorCodes(t *testing.T) {
 	t.Parallel()
 	used := map[string]bool{}
+	checkAdminCodes(t)
 	files, _ := filepath.Glob("*.go")
 	for _, name := range files {
 		if strings.HasSuffix(name, "_test.go") {
@@ -152,4 +154,21 @@ func checkErrors(t *testing.T, set *token.FileSet, f *ast.File) {
 		}
 		return true
 	})
+}
+
+// checkAdminCodes refuses a code in the packages of admin that nothing explains.
+func checkAdminCodes(t *testing.T) {
+	top, _ := filepath.Glob("../../admin/*.go")
+	below, _ := filepath.Glob("../../admin/*/*.go")
+	for _, name := range append(top, below...) {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(`(?:Failf\(|Error\{Code: )"([^"]*)"`).FindAllSubmatch(text, -1) {
+			if findCode(string(m[1])) == nil {
+				t.Errorf("%s: codes.go has no row %s", name, m[1])
+			}
+		}
+	}
 }

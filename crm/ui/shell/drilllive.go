@@ -198,15 +198,15 @@ func (d *liveDrill) choose(c *call, o *liveOptions, st *command.State, local *ap
 
 // healthy refuses a cluster in which something is wrong already: then a loss may be one too many.
 func (s *Shell) healthy(ctx context.Context) error {
-	doc, snap, leader, local, err := s.fetchStatus(ctx, (*editor.Live).Fetch)
+	v, err := s.view(ctx, (*editor.Live).Fetch)
 	if err != nil {
 		return err
 	}
-	cluster, err := policy.Read(policy.Input{Document: doc, Now: time.Now(), Quorate: leader != ""})
+	cluster, err := policy.Read(v.Input(time.Now()))
 	if err != nil {
 		return err
 	}
-	look := &outlook{cluster: cluster, state: snap.State, local: local, quorate: leader != ""}
+	look := &outlook{cluster: cluster, state: v.State, local: v.Local, quorate: v.Quorate}
 	var wrong []string
 	waiting := look.homeless() // a drill takes nothing from these, and they may wait on purpose, as for a ticket
 	for _, n := range look.notices() {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -121,7 +122,7 @@ func (s *Shell) cmdExplain(c *call) error {
 	}
 	answers, err := reasons.Explain(d.Cluster, q.resource, q.node)
 	if err != nil {
-		if _, missing := mustFind(original, q.resource); missing != nil {
+		if _, missing := admin.FindResource(original, q.resource); missing != nil {
 			return missing
 		}
 		return orCode("not-found", err)
@@ -196,7 +197,7 @@ func (s *Shell) present(ctx context.Context) (policy.Input, error) {
 	in := policy.Input{Now: time.Now().UTC(), Quorate: true}
 	if _, live := s.connect().(*editor.Live); live {
 		// Without a leader, what this node knows is decided on as a partition without quorum.
-		doc, _, leader, err := s.statusDocument(ctx)
+		doc, leader, err := s.statusDocument(ctx)
 		if err == nil {
 			err = s.whole()
 		}

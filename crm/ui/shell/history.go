@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 )
@@ -140,7 +141,7 @@ func (s *Shell) cmdHistoryNode(c *call) error {
 	}
 	doc := s.completionDocument()
 	for _, name := range c.args {
-		if _, err := findNode(doc, name); err != nil {
+		if _, err := admin.FindNode(doc, name); err != nil {
 			return err
 		}
 	}
@@ -158,7 +159,7 @@ func (s *Shell) cmdHistoryResource(c *call) error {
 	doc := s.completionDocument()
 	wanted := make(map[string]bool)
 	for _, id := range c.args {
-		r, err := mustFind(doc, id)
+		r, err := admin.FindResource(doc, id)
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
@@ -23,9 +25,9 @@ func nodeLevel() *level {
 		{name: "show", aliases: []string{"print"}, args: "[NODE]", example: "crm node show alpha", help: "show nodes with their attributes", run: (*Shell).cmdNodeShow, complete: completeNodes},
 		{name: "status", old: true, args: "[NODE]", example: "crm node status alpha", help: "show nodes with their attributes", run: (*Shell).cmdNodeStatus, complete: completeNodes},
 		{name: "standby", args: "[NODE ...] [forever|reboot]", example: "crm node standby alpha", help: "move resources away from a node", run: (*Shell).cmdStandby, complete: completeNodes},
-		{name: "online", args: "[NODE ...]", example: "crm node online alpha", help: "let resources run on a node again", run: (*Shell).cmdOnline, complete: completeNodes},
-		{name: "maintenance", args: "[NODE ...]", example: "crm node maintenance alpha", help: "leave the resources of a node as they are, unwatched", run: (*Shell).cmdNodeMaintenance, complete: completeNodes},
-		{name: "ready", args: "[NODE ...]", example: "crm node ready alpha", help: "end the maintenance of a node", run: (*Shell).cmdReady, complete: completeNodes},
+		{name: "online", args: "[NODE ...]", example: "crm node online alpha", help: "let resources run on a node again", run: (*Shell).cmdNodeOrder, complete: completeNodes},
+		{name: "maintenance", args: "[NODE ...]", example: "crm node maintenance alpha", help: "leave the resources of a node as they are, unwatched", run: (*Shell).cmdNodeOrder, complete: completeNodes},
+		{name: "ready", args: "[NODE ...]", example: "crm node ready alpha", help: "end the maintenance of a node", run: (*Shell).cmdNodeOrder, complete: completeNodes},
 		{name: "attribute", args: "NODE set NAME VALUE | show NAME | delete NAME", example: "crm node attribute alpha set rack a", help: "permanent attributes of a node", run: (*Shell).cmdNodeAttribute,
 			complete: completeAttributeCommand(completeNodes, func(s *Shell, _ string) []string {
 				return s.nodeNames(func(n *cib.Node) []cib.AttributeSet { return n.Attributes })
@@ -42,22 +44,6 @@ func nodeLevel() *level {
 		elsewhere("offline", "a node is emptied, or stopped", `"crm node standby NODE" moves its services away, "crm cluster stop NODE" ends its daemon, too`),
 		{name: "server", args: "[NODE ...]", example: "crm node server alpha", help: "print the names of nodes", run: (*Shell).cmdServer, complete: completeNodes},
 	}})
-}
-
-// findNode returns the node of that name, ignoring case.
-func findNode(doc *cib.Document, name string) (*cib.Node, error) {
-	var names []string
-	for i := range doc.Config.Nodes {
-		if strings.EqualFold(doc.Config.Nodes[i].Name, name) {
-			return &doc.Config.Nodes[i], nil
-		}
-		names = append(names, doc.Config.Nodes[i].Name)
-	}
-	return nil, noNode(name, names)
-}
-
-func noNode(name string, names []string) error {
-	return notFound("node %s is not in the cluster; there are %s", name, strings.Join(names, ", "))
 }
 
 // thisNode is the node that a command without a name means.
@@ -78,24 +64,6 @@ func (s *Shell) nodeArgs(ctx context.Context, args []string) ([]string, error) {
 	return []string{name}, err
 }
 
-// nodeMark sets a permanent attribute of nodes: of all, or of none where one is not known.
-func (s *Shell) nodeMark(c *call, names []string, attribute, value string) error {
-	var scope client.Scope
-	if len(names) == 1 {
-		scope.Node = names[0]
-	}
-	return s.changeOne(c.ctx, scope, "crm node "+c.cmd.name+" "+strings.Join(names, " "), func(doc *cib.Document) error {
-		for _, name := range names {
-			n, err := findNode(doc, name)
-			if err != nil {
-				return err
-			}
-			cib.SetValue(&doc.Config, &n.Attributes, "nodes-"+n.ID, attribute, value)
-		}
-		return nil
-	})
-}
-
 func (s *Shell) cmdStandby(c *call) error {
 	args, lifetime := c.args, "forever"
 	if n := len(args); n > 0 && (args[n-1] == "forever" || args[n-1] == "reboot") {
@@ -105,50 +73,17 @@ func (s *Shell) cmdStandby(c *call) error {
 	if err != nil {
 		return err
 	}
-	if lifetime == "forever" {
-		return s.nodeMark(c, names, "standby", "on")
-	}
-	for _, name := range names {
-		if err := s.transient(c, command.Attribute{Node: name, Name: "standby", Value: "on"}); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, err = s.order(c, ops.Request{Target: ops.Node, Names: names, UntilReboot: lifetime == "reboot"})
+	return err
 }
 
-func (s *Shell) cmdOnline(c *call) error {
+// cmdNodeOrder gives the order of the command's name to the named nodes, or to this one.
+func (s *Shell) cmdNodeOrder(c *call) error {
 	names, err := s.nodeArgs(c.ctx, c.args)
-	if err != nil {
-		return err
+	if err == nil {
+		_, err = s.order(c, ops.Request{Target: ops.Node, Names: names})
 	}
-	if snap, err := s.load(c.ctx); err == nil && snap.State != nil {
-		var list []command.Attribute
-		for _, name := range names {
-			list = append(list, snap.State.Resume(name)...)
-		}
-		if len(list) > 0 {
-			if err := s.transient(c, list...); err != nil {
-				return err
-			}
-		}
-	}
-	return s.nodeMark(c, names, "standby", "off")
-}
-
-func (s *Shell) cmdNodeMaintenance(c *call) error {
-	names, err := s.nodeArgs(c.ctx, c.args)
-	if err != nil {
-		return err
-	}
-	return s.nodeMark(c, names, "maintenance", "true")
-}
-
-func (s *Shell) cmdReady(c *call) error {
-	names, err := s.nodeArgs(c.ctx, c.args)
-	if err != nil {
-		return err
-	}
-	return s.nodeMark(c, names, "maintenance", "off")
+	return err
 }
 
 // transient sets transient attributes in the cluster.
@@ -166,11 +101,17 @@ func (s *Shell) cmdNodeAttribute(c *call) error {
 		return err
 	}
 	if c.args[1] == "set" && len(c.args) == 4 {
-		return s.nodeMark(c, c.args[:1], c.args[2], c.args[3])
+		return s.changeOne(c.ctx, client.Scope{Node: c.args[0]}, "crm node attribute "+c.args[0], func(doc *cib.Document) error {
+			n, err := admin.FindNode(doc, c.args[0])
+			if err == nil {
+				cib.SetValue(&doc.Config, &n.Attributes, "nodes-"+n.ID, c.args[2], c.args[3])
+			}
+			return err
+		})
 	}
 	return s.attributeCommand(c, &attributeOwner{name: c.args[0], scope: client.Scope{Node: c.args[0]}, kind: "instance_attributes", show: s.showNodeValue,
 		find: func(doc *cib.Document) (*[]cib.AttributeSet, error) {
-			n, err := findNode(doc, c.args[0])
+			n, err := admin.FindNode(doc, c.args[0])
 			if err != nil {
 				return nil, err
 			}
@@ -184,7 +125,7 @@ func (s *Shell) cmdNodeUtilization(c *call) error {
 	}
 	return s.attributeCommand(c, &attributeOwner{name: c.args[0], scope: client.Scope{Node: c.args[0]}, kind: "utilization", show: s.showNodeValue,
 		find: func(doc *cib.Document) (*[]cib.AttributeSet, error) {
-			n, err := findNode(doc, c.args[0])
+			n, err := admin.FindNode(doc, c.args[0])
 			if err != nil {
 				return nil, err
 			}
@@ -205,7 +146,7 @@ func (s *Shell) cmdStatusAttr(c *call) error {
 	if err != nil {
 		return err
 	}
-	n, err := findNode(snap.Doc, c.args[0])
+	n, err := admin.FindNode(snap.Doc, c.args[0])
 	if err != nil {
 		return err
 	}
@@ -230,15 +171,14 @@ func (s *Shell) cmdClearstate(c *call) error {
 	if err := c.want(1, 1); err != nil {
 		return err
 	}
-	cl, err := s.live()
-	if err != nil {
+	if _, err := s.live(); err != nil {
 		return err
 	}
 	if !s.sure(fmt.Sprintf("Is %s really off or cut from all it shares? Its resources start elsewhere at once", c.args[0])) {
 		return nil
 	}
-	_, err = cl.Propose(c.ctx, &command.Entry{Kind: command.KindConfirmDown, ConfirmDown: &command.ConfirmDown{Node: c.args[0]}})
-	return explain(err)
+	_, err := s.give(c, ops.Request{Target: ops.Node, Names: c.args})
+	return err
 }
 
 // fenceWait is how long "crm node fence" waits, beside the fencing-timeout of the cluster.
@@ -263,24 +203,23 @@ func (s *Shell) cmdFence(c *call) error {
 	if err != nil {
 		return explain(err)
 	}
-	n, err := findNode(st.Document, names[0])
+	n, err := admin.FindNode(st.Document, names[0])
 	if err != nil {
 		return err
 	}
-	if err := fenceable(st, n.Name); err != nil {
-		return err
+	if err := ops.Fenceable(st, n.Name); err != nil {
+		return explain(err)
 	}
 	if !s.sure(fmt.Sprintf("Fence %s? Everything on it ends hard", n.Name)) {
 		return nil
 	}
-	want := "true"
+	r := ops.Request{Target: ops.Node, Names: []string{n.Name}}
 	for _, op := range []string{"off", "reboot"} {
 		if has["--"+op] {
-			want = op
+			r.FenceAction = op
 		}
 	}
-	// The policy fences a node that has this attribute.
-	if err := s.transient(c, command.Attribute{Node: n.Name, Name: "terminate", Value: want}); err != nil || has["--nowait"] {
+	if _, err := s.give(c, r); err != nil || has["--nowait"] {
 		return err
 	}
 	limit := fenceWait
@@ -288,23 +227,6 @@ func (s *Shell) cmdFence(c *call) error {
 		limit += time.Duration(ms) * time.Millisecond
 	}
 	return s.awaitFencing(c, cl, st, n.Name, limit)
-}
-
-// fenceable says why asking for a fencing would have no effect; nil = it has one.
-func fenceable(st *command.State, name string) error {
-	if !cib.IsTrue(cib.EffectiveProperty(st.Document, "fencing-enabled")) {
-		return hint(fmt.Errorf("%s cannot be fenced: fencing is off in this cluster", name), "crm configure property fencing-enabled=true, with a device")
-	}
-	devices := false
-	cib.EachResource(&st.Document.Config, func(r, _ *cib.Resource) { devices = devices || strings.EqualFold(r.Class, "stonith") })
-	_, watched := command.Watchdog(st, name)
-	if _, relied := command.WatchdogTimeout(st.Document); !devices && !(relied && watched) {
-		return hint(fmt.Errorf("%s cannot be fenced: no fence device is configured", name), "crm configure primitive NAME stonith:AGENT ...")
-	}
-	if x := st.Document.Status.Node(name); x != nil && x.Join == "down" && (st.Member(name) == nil || !st.Member(name).Online) {
-		return failf("wrong-state", "%s is off already, as the cluster knows it", name)
-	}
-	return nil
 }
 
 // awaitFencing waits until a fencing of the node is recorded that is newer than st.
@@ -344,7 +266,7 @@ func (s *Shell) cmdNodeDelete(c *call) error {
 		return s.cmdRemove(c)
 	}
 	return s.change(c.ctx, "crm node delete "+c.args[0], func(doc *cib.Document) error {
-		n, err := findNode(doc, c.args[0])
+		n, err := admin.FindNode(doc, c.args[0])
 		if err != nil {
 			return err
 		}
@@ -358,7 +280,7 @@ func (s *Shell) cmdServer(c *call) error {
 		return err
 	}
 	for _, name := range c.args {
-		if _, err := findNode(snap.Doc, name); err != nil {
+		if _, err := admin.FindNode(snap.Doc, name); err != nil {
 			return err
 		}
 	}
@@ -464,7 +386,7 @@ func (s *Shell) cmdNodeShow(c *call) error {
 		}
 	}
 	if shown == 0 && len(c.args) == 1 {
-		return noNode(c.args[0], names)
+		return &admin.NotFoundError{Kind: "node", Name: c.args[0], Known: names}
 	}
 	return nil
 }

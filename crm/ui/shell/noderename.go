@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -16,7 +17,7 @@ func (s *Shell) cmdNodeRename(c *call) error {
 	if err != nil {
 		return err
 	}
-	node, err := findNode(st.Document, c.args[0])
+	node, err := admin.FindNode(st.Document, c.args[0])
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
 )
 
@@ -268,7 +269,7 @@ func (s *Shell) cmdAssistTemplate(c *call) error {
 	return s.edit(c.ctx, func(w *workArea) error {
 		var list []*cib.Resource
 		for _, id := range c.args {
-			r, err := mustFind(w.doc, id)
+			r, err := admin.FindResource(w.doc, id)
 			if err != nil {
 				return err
 			}
@@ -360,7 +361,7 @@ func (s *Shell) cmdWeakBond(c *call) error {
 	}
 	return s.edit(c.ctx, func(w *workArea) error {
 		for _, id := range c.args {
-			if _, err := mustFind(w.doc, id); err != nil {
+			if _, err := admin.FindResource(w.doc, id); err != nil {
 				return err
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -167,7 +168,7 @@ func (s *Shell) cmdResourceSecret(c *call) error {
 	if err != nil {
 		return err
 	}
-	r, err := mustFind(snap.Doc, id)
+	r, err := admin.FindResource(snap.Doc, id)
 	if err != nil {
 		return err
 	}
@@ -217,7 +218,7 @@ func (s *Shell) cmdResourceSecret(c *call) error {
 		return nil
 	case "delete":
 		if err := s.change(c.ctx, fmt.Sprintf("crm resource secret %s delete %s", id, param), func(doc *cib.Document) error {
-			r, err := mustFind(doc, id)
+			r, err := admin.FindResource(doc, id)
 			if err == nil {
 				cib.DeleteValue(r.Params, param)
 			}
@@ -245,7 +246,7 @@ func (s *Shell) stash(c *call, snap *editor.Snapshot, id, param string, value []
 		return explain(err)
 	}
 	return s.change(c.ctx, fmt.Sprintf("crm resource secret %s %s", id, param), func(doc *cib.Document) error {
-		r, err := mustFind(doc, id)
+		r, err := admin.FindResource(doc, id)
 		if err != nil {
 			return err
 		}

@@ -223,7 +223,7 @@ func (s *Shell) cmdShadowNew(c *call) error {
 		// The status as a decision sees it: with the operations under way.
 		was, shadow := s.backend, s.shadow
 		s.backend, s.shadow = nil, ""
-		live, _, _, err := s.statusDocument(c.ctx)
+		live, _, err := s.statusDocument(c.ctx)
 		s.backend, s.shadow = was, shadow
 		if err != nil {
 			return err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -13,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
@@ -24,94 +23,32 @@ import (
 	"github.com/quorate/quorate/crm/ui/compat"
 )
 
-// statusDocument returns the document with the operations under way.
-func (s *Shell) statusDocument(ctx context.Context) (doc *cib.Document, snap *editor.Snapshot, leader string, err error) {
-	doc, snap, leader, _, err = s.fetchStatus(ctx, (*editor.Live).Fetch)
-	return doc, snap, leader, err
+// statusDocument returns the document with the operations under way, and the leader, if one is known.
+func (s *Shell) statusDocument(ctx context.Context) (doc *cib.Document, leader string, err error) {
+	v, err := s.view(ctx, (*editor.Live).Fetch)
+	if err != nil {
+		return nil, "", err
+	}
+	return v.Document, v.Leader, nil
 }
 
-// fetchStatus is statusDocument with what the node says of itself and its links; nil for a file. fetch is the method of editor.Live that
-// has all that is needed.
-func (s *Shell) fetchStatus(ctx context.Context, fetch func(b *editor.Live, ctx context.Context, stale bool) (*editor.Snapshot, error)) (doc *cib.Document, snap *editor.Snapshot, leader string, l *api.Local, err error) {
-	b, isLive := s.connect().(*editor.Live)
-	if !isLive {
-		if snap, err = s.load(ctx); err != nil {
-			return nil, nil, "", nil, err
-		}
-		return snap.Doc, snap, "", nil, nil
+// view reads the cluster. Without a leader nobody knows what is newest: it is what this node knows then, and said to be that.
+func (s *Shell) view(ctx context.Context, fetch admin.Fetch) (*admin.View, error) {
+	v, err := s.cluster().ReadBy(ctx, fetch)
+	if err != nil || v.Local == nil {
+		return v, explain(err)
 	}
-	if l, err = b.Client.Local(ctx); err != nil {
-		return nil, nil, "", nil, explain(err)
-	}
-	s.statusOnly = l.StatusOnly
-	if l.Quorate {
-		leader = l.Leader
-	}
-	// Without a leader nobody knows what is newest: what this node knows is shown, and said to be that.
-	known := leader != ""
-	if known {
-		if snap, err = fetchFromLeader(ctx, b, fetch); err != nil && !noLeader(err) {
-			return nil, nil, "", nil, explain(err)
+	s.statusOnly = v.Local.StatusOnly
+	if v.Leader == "" {
+		s.warn("%s", status.StaleLine(v.Local))
+		if v.Local.Waits != "" {
+			s.warn("%s", v.Local.Waits)
 		}
-		known = err == nil
-	}
-	if !known {
-		leader = ""
-		if l, err = b.Client.Local(ctx); err != nil { // what it knew before it waited for the leader may be old
-			return nil, nil, "", nil, explain(err)
-		}
-		if snap, err = fetch(b, ctx, true); err != nil {
-			return nil, nil, "", nil, explain(err)
-		}
-	}
-	if !known {
-		s.warn("%s", status.StaleLine(l))
-		if l.Waits != "" {
-			s.warn("%s", l.Waits)
-		}
-		for _, w := range l.Warnings {
+		for _, w := range v.Local.Warnings {
 			s.warn("%s", w)
 		}
 	}
-	doc = command.PolicyDocument(snap.State, leader)
-	if !known {
-		status.WithoutLeader(doc, l)
-	}
-	return doc, snap, leader, l, nil
-}
-
-// errLeaderGone ends a question to the leader.
-var errLeaderGone = error(&codedError{errors.New("the leader with quorum is gone"), "no-quorum"})
-
-func noLeader(err error) bool {
-	var e *client.Error
-	return errors.Is(err, errLeaderGone) || errors.As(err, &e) && e.Reply.Code == api.CodeNoQuorum
-}
-
-// fetchFromLeader fetches the newest state. A leader that is cut off while it is asked would have the caller wait for many seconds, just when
-// somebody wants to know what is wrong: the question ends once this node knows of no leader with quorum.
-func fetchFromLeader(ctx context.Context, b *editor.Live, fetch func(b *editor.Live, ctx context.Context, stale bool) (*editor.Snapshot, error)) (*editor.Snapshot, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	go func() {
-		look := time.NewTicker(250 * time.Millisecond)
-		defer look.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-look.C:
-			}
-			if l, err := b.Client.Local(ctx); err == nil && (!l.Quorate || l.Leader == "") {
-				cancel(errLeaderGone)
-			}
-		}
-	}()
-	snap, err := fetch(b, ctx, false)
-	if err != nil && errors.Is(context.Cause(ctx), errLeaderGone) {
-		return nil, errLeaderGone
-	}
-	return snap, err
+	return v, nil
 }
 
 // state reads a document the way the policy does.
@@ -121,7 +58,7 @@ func state(doc *cib.Document, quorate bool) (*model.Cluster, error) {
 
 // clusterView is the cluster as the policy reads it from the newest status, and the name of the leader, "" for a file.
 func (s *Shell) clusterView(ctx context.Context) (*model.Cluster, string, error) {
-	doc, _, leader, err := s.statusDocument(ctx)
+	doc, leader, err := s.statusDocument(ctx)
 	if err != nil {
 		return nil, "", err
 	}
@@ -262,11 +199,12 @@ func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
 	if r.top { // it says all that is wrong itself
 		s.err = io.Discard
 	}
-	doc, snap, leader, local, err := s.fetchStatus(ctx, fetch)
+	v, err := s.view(ctx, fetch)
 	s.err = errs
 	if err != nil {
 		return err
 	}
+	doc, leader, local, snap := v.Document, v.Leader, v.Local, &editor.Snapshot{Doc: v.Document, State: v.State}
 	if snap.State != nil {
 		status.Describe(doc, snap.State)
 		r.o.Fencing = status.FencingEvents(snap.State)

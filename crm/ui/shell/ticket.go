@@ -1,12 +1,8 @@
 package shell
 
 import (
-	"fmt"
-	"slices"
-	"time"
-
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/store/command"
 )
 
 func siteLevel() *level {
@@ -19,41 +15,20 @@ func (s *Shell) cmdTicket(c *call) error {
 	if err := c.want(2, 2); err != nil {
 		return err
 	}
-	snap, err := s.load(c.ctx)
-	if err != nil {
-		return err
-	}
-	name := c.args[1]
-	at := slices.IndexFunc(snap.Doc.Status.Tickets, func(t cib.TicketState) bool { return t.ID == name })
-	t := cib.TicketState{ID: name}
-	if at >= 0 {
-		t = snap.Doc.Status.Tickets[at]
-	}
-	if at < 0 && (c.args[0] == "show" || c.args[0] == "delete") {
-		return notFound("ticket %s is not known here", name)
-	}
 	switch c.args[0] {
+	case "grant", "revoke", "standby", "activate", "delete":
+		_, err := s.give(c, ops.Request{Target: ops.Ticket, Order: c.args[0], Names: c.args[1:]})
+		return err
 	case "show":
-		s.printf("%s granted=%s standby=%s\n", name, yesNo(cib.IsTrue(t.Granted)), yesNo(cib.IsTrue(t.Standby)))
-		return nil
-	case "grant":
-		t.Granted = "true"
-		t.LastGranted = fmt.Sprint(time.Now().Unix())
-	case "revoke":
-		t.Granted = "false"
-	case "standby":
-		t.Standby = "true"
-	case "activate":
-		t.Standby = "false"
-	case "delete":
-		t = cib.TicketState{ID: name}
-	default:
-		return c.usage("%q is none of grant, revoke, standby, activate, show, delete", c.args[0])
-	}
-	cl, err := s.live()
-	if err != nil {
+		snap, err := s.load(c.ctx)
+		if err != nil {
+			return err
+		}
+		t, err := ops.FindTicket(snap.Doc, c.args[1])
+		if err == nil {
+			s.printf("%s granted=%s standby=%s\n", t.ID, yesNo(cib.IsTrue(t.Granted)), yesNo(cib.IsTrue(t.Standby)))
+		}
 		return err
 	}
-	_, err = cl.Propose(c.ctx, &command.Entry{Kind: command.KindTickets, Tickets: []cib.TicketState{t}})
-	return explain(err)
+	return c.usage("%q is none of grant, revoke, standby, activate, show, delete", c.args[0])
 }

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/cib"
 )
 
@@ -71,7 +73,7 @@ func (s *Shell) cmdTrace(c *call) error {
 	}
 	traces := 0
 	err := s.change(c.ctx, "crm resource trace "+strings.Join(c.args, " "), func(doc *cib.Document) error {
-		r, err := mustFind(doc, c.args[0])
+		r, err := admin.FindResource(doc, c.args[0])
 		if err != nil {
 			return err
 		}
@@ -123,7 +125,7 @@ func (s *Shell) toTrace(doc *cib.Document, p *cib.Resource, op, interval string)
 			out = append(out, [2]string{o.Name, o.Interval})
 		}
 	}
-	if promotable, _ := cib.Value(carrier(doc, p).Meta, "promotable"); cib.IsTrue(promotable) {
+	if promotable, _ := cib.Value(ops.Carrier(doc, p).Meta, "promotable"); cib.IsTrue(promotable) {
 		for _, name := range []string{"promote", "demote"} {
 			if findOperation(p, name, "") == nil {
 				out = append(out, [2]string{name, ""})
@@ -157,7 +159,7 @@ func (s *Shell) cmdUntrace(c *call) error {
 		op, interval = "monitor", "0"
 	}
 	return s.change(c.ctx, "crm resource untrace "+strings.Join(c.args, " "), func(doc *cib.Document) error {
-		r, err := mustFind(doc, c.args[0])
+		r, err := admin.FindResource(doc, c.args[0])
 		if err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
 )
 
@@ -202,7 +203,7 @@ func (s *Shell) nodeNames(pick func(n *cib.Node) []cib.AttributeSet) []string {
 // parameterNames returns the parameters of a resource's agent.
 func (s *Shell) parameterNames(id string) []string {
 	doc := s.completionDocument()
-	r, err := mustFind(doc, id)
+	r, err := admin.FindResource(doc, id)
 	if err != nil {
 		return nil
 	}
@@ -237,7 +238,7 @@ func completeOperations(s *Shell, words []string) []string {
 	if len(words) == 1 {
 		return completeResources(s, words)
 	}
-	r, err := mustFind(s.completionDocument(), words[1])
+	r, err := admin.FindResource(s.completionDocument(), words[1])
 	if err != nil || len(words) > 2 {
 		return nil
 	}
@@ -299,7 +300,7 @@ func completeModgroup(s *Shell, words []string) []string {
 	case len(words) == 4 && words[2] == "add":
 		return []string{"after", "before"}
 	}
-	group, err := mustFind(doc, words[1])
+	group, err := admin.FindResource(doc, words[1])
 	if err != nil {
 		return nil
 	}

@@ -13,11 +13,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/explain"
-	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/ui/shell"
 )
 
@@ -54,64 +54,80 @@ func scratch(name string, data []byte) (file string, remove func(), err error) {
 	return file, remove, nil
 }
 
-// action is something that the page offers to do.
+// action is an order of the page.
 type action struct {
 	Do   string `json:"do"`
-	On   string `json:"on"` // resource or node
+	On   string `json:"on"` // resource, node or ticket
 	Node string `json:"node,omitempty"`
+	// Target is the kind of On. It may be missing for nodes and resources.
+	Target ops.Target `json:"target,omitempty"`
+	// Lifetime is that of a move or a ban in seconds. Zero means until it is cleared.
+	Lifetime uint32 `json:"lifetime,omitempty"`
 }
 
-// actions has, for each, how to foresee it (a what-if, or words; with neither the command is tried on a copy), the command,
-// and the right that it needs. %s is On, %n Node.
-var actions = map[string]struct {
-	change, words string
-	command       []string
-	verb          acl.Verb
-	vouch         string // what the person has to have made sure of; "" = nothing
-}{
-	"start":   {"", "", []string{"resource", "start", "%s"}, acl.ResourceStart, ""},
-	"stop":    {"", "", []string{"resource", "stop", "%s"}, acl.ResourceStop, ""},
-	"move":    {"", "", []string{"resource", "move", "%s", "%n"}, acl.ResourceMove, ""},
-	"clear":   {"", "", []string{"resource", "clear", "%s"}, acl.ResourceMove, ""},
-	"hold":    {"", "", []string{"resource", "maintenance", "%s", "on"}, acl.ResourceManage, ""},
-	"release": {"", "", []string{"resource", "maintenance", "%s", "off"}, acl.ResourceManage, ""},
-	"manage":  {"", "", []string{"resource", "manage", "%s"}, acl.ResourceManage, ""},
-	"cleanup": {"", "Forgets the failures of %s; the cluster then looks on each node whether it runs, and starts it where it should.",
-		[]string{"resource", "cleanup", "%s"}, acl.HistoryForget, ""},
-	"standby":     {"", "", []string{"node", "standby", "%s"}, acl.NodeStandby, ""},
-	"online":      {"node %s online", "", []string{"node", "online", "%s"}, acl.NodeStandby, ""},
-	"maintenance": {"", "", []string{"node", "maintenance", "%s"}, acl.NodeMaintenance, ""},
-	"ready":       {"", "", []string{"node", "ready", "%s"}, acl.NodeMaintenance, ""},
-	"fence":       {"node %s lost", "", []string{"node", "fence", "%s", "--nowait"}, acl.FenceRequest, ""},
-	"clearstate": {"node %s offline", "", []string{"node", "clearstate", "%s"}, acl.FenceConfirm,
-		"I have seen for myself that %s is off: at the machine, its console or its power switch. If it still runs, its services run twice, and their data may be destroyed."},
+// preview says how the page shows what an order would do, where trying it on a draft does not tell. %s is the name.
+type preview struct {
+	// whatIf is the change that stands for the order.
+	whatIf string
+	// words replace the list of actions.
+	words string
+	// interrupts says that the resource is down for a while.
+	interrupts bool
+	// confirm is what the person must have made sure of.
+	confirm string
 }
 
-func fill(text string, a *action) string {
-	return strings.NewReplacer("%s", a.On, "%n", a.Node).Replace(text)
+var previews = map[string]preview{
+	"cleanup": {words: "Forgets the failures of %s; the cluster then looks on each node whether it runs, and starts it where it should."},
+	"refresh": {words: "Forgets the history of %s; the cluster then looks on each node whether it runs."},
+	"restart": {words: "Stops %s and what depends on it, and starts them again.", interrupts: true},
+	"fence":   {whatIf: "node %s lost"},
+	"clearstate": {whatIf: "node %s offline",
+		confirm: "I have seen for myself that %s is off: at the machine, its console or its power switch. If it still runs, its services run twice, and their data may be destroyed."},
 }
 
-func readAction(r *http.Request) (*action, error) {
+// request is the order that an action stands for. Without a target, an order that nodes take is for a node.
+func (a *action) request() ops.Request {
+	r := ops.Request{Target: a.Target, Order: a.Do, Names: []string{a.On}, Node: a.Node, Message: "by the web page"}
+	if name, ok := map[string]string{"hold": "maintenance", "release": "ready"}[a.Do]; ok {
+		r.Target, r.Order = ops.Resource, name
+	}
+	if r.Target == "" {
+		r.Target = ops.Resource
+		if _, err := ops.Find(ops.Node, a.Do); err == nil {
+			r.Target = ops.Node
+		}
+	}
+	if a.Lifetime > 0 {
+		r.Until = time.Now().Add(time.Duration(a.Lifetime) * time.Second)
+	}
+	return r
+}
+
+func fill(text string, a *action) string { return strings.ReplaceAll(text, "%s", a.On) }
+
+func readAction(r *http.Request) (*action, *ops.Order, error) {
 	a := new(action)
 	d := json.NewDecoder(r.Body)
 	d.DisallowUnknownFields()
 	if err := d.Decode(a); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	known, ok := actions[a.Do]
-	if !ok {
-		return nil, fmt.Errorf("there is no action %q", a.Do)
+	q := a.request()
+	order, err := ops.Find(q.Target, q.Order)
+	if err != nil {
+		return nil, nil, fmt.Errorf("there is no action %q", a.Do)
 	}
-	// Names become words of a command: nothing in them may be a switch or more than one word.
+	// Names become words of a what-if: nothing in them may be more than one word.
 	for _, name := range []string{a.On, a.Node} {
 		if strings.HasPrefix(name, "-") || strings.ContainsAny(name, " \t\r\n\"'\\") {
-			return nil, fmt.Errorf("%q is no name", name)
+			return nil, nil, fmt.Errorf("%q is no name", name)
 		}
 	}
-	if a.On == "" || a.Node == "" && slices.Contains(known.command, "%n") {
-		return nil, errors.New("a name is missing")
+	if a.On == "" || a.Node == "" && a.Do == "move" {
+		return nil, nil, errors.New("a name is missing")
 	}
-	return a, nil
+	return a, order, nil
 }
 
 // planReply says what an action would do, and what it interrupts.
@@ -123,35 +139,34 @@ type planReply struct {
 }
 
 func (s *Server) plan(r *http.Request) (any, error) {
-	a, err := readAction(r)
+	a, order, err := readAction(r)
 	if err != nil {
 		return nil, err
 	}
-	known := actions[a.Do]
-	l, err := s.client.Local(r.Context())
+	known := previews[order.Name]
+	v, err := admin.Connect(s.client).Read(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	if !l.Quorate || l.Leader == "" { // nobody would answer for long
-		return planReply{Does: []string{}, Denied: "Without quorum the cluster takes no change. Bring back the nodes that are away, then try again."}, nil
+	if !v.Quorate {
+		return planReply{Does: []string{}, Denied: "Without quorum the cluster takes no change. Bring back the nodes that are offline, then try again."}, nil
 	}
-	st, err := s.client.State(r.Context(), false)
-	if err != nil {
-		return nil, err
-	}
-	reply := planReply{Vouch: fill(known.vouch, a), Denied: s.denied(r.Context(), st.Document, known.verb, a.On)}
+	reply := planReply{Vouch: fill(known.confirm, a), Denied: s.denied(r.Context(), v.Document, order, a.On)}
 	if known.words != "" {
 		reply.Does = []string{fill(known.words, a)}
+		if known.interrupts {
+			reply.Interrupts = []string{a.On}
+		}
 		return reply, nil
 	}
-	if l.StatusOnly { // a decision without parameters and constraints would be a wrong one
+	if v.Local.StatusOnly { // a decision without parameters and constraints would be a wrong one
 		reply.Does = []string{"Your role does not show the configuration, so what follows from this cannot be worked out."}
 		if a.Do == "fence" {
 			reply.Interrupts = []string{"everything that runs on " + a.On}
 		}
 		return reply, nil
 	}
-	in, err := s.after(r.Context(), a, policy.Input{Document: command.PolicyDocument(st, l.Leader), Now: time.Now().UTC(), Quorate: true})
+	in, err := after(r.Context(), a, v)
 	if err != nil {
 		return nil, err
 	}
@@ -173,41 +188,22 @@ func (s *Server) plan(r *http.Request) (any, error) {
 }
 
 // after returns what the cluster would decide on after an action.
-func (s *Server) after(ctx context.Context, a *action, in policy.Input) (policy.Input, error) {
-	if change := actions[a.Do].change; change != "" {
-		return explain.WhatIf(in, fill(change, a))
+func after(ctx context.Context, a *action, v *admin.View) (policy.Input, error) {
+	if change := previews[a.Do].whatIf; change != "" {
+		return explain.WhatIf(v.Input(time.Now()), fill(change, a))
 	}
-	file, remove, err := scratch("cib.xml", cibxml.Write(in.Document, cibxml.Options{}))
-	if err != nil {
-		return in, err
-	}
-	defer remove()
-	if _, err := s.crm(ctx, map[string]string{"CIB_file": file}, a.command()...); err != nil {
-		return in, err
-	}
-	data, err := os.ReadFile(file)
-	if err == nil {
-		in.Document, _, err = cibxml.Read(data)
-	}
-	return in, err
-}
-
-// command is the action as arguments of crm.
-func (a *action) command() []string {
-	args := []string{"-y", "-m", "by the web page"}
-	for _, word := range actions[a.Do].command {
-		args = append(args, fill(word, a))
-	}
-	return args
+	draft := &admin.Draft{View: v}
+	_, err := ops.Do(ctx, draft, a.request())
+	return draft.View.Input(time.Now()), err
 }
 
 func (s *Server) do(r *http.Request) (any, error) {
-	a, err := readAction(r)
+	a, _, err := readAction(r)
 	if err != nil {
 		return nil, err
 	}
-	text, err := s.crm(r.Context(), nil, a.command()...)
-	return map[string]string{"text": text}, err
+	_, err = ops.Do(r.Context(), admin.Connect(s.client), a.request())
+	return struct{}{}, err
 }
 
 func (s *Server) why(r *http.Request) (any, error) {

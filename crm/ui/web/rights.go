@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
@@ -15,10 +16,10 @@ import (
 // The daemon decides who may do what. What is here only says it before somebody has pressed a button.
 
 // denied says why the caller may not do something, and who may; "" = he may, or it is found out only by trying.
-func (s *Server) denied(ctx context.Context, doc *cib.Document, verb acl.Verb, name string) string {
-	object := acl.Within(doc, name)
-	if strings.HasPrefix(string(verb), "node:") || strings.HasPrefix(string(verb), "fence:") {
-		object = acl.Object{"node:" + name}
+func (s *Server) denied(ctx context.Context, doc *cib.Document, order *ops.Order, name string) string {
+	verb, object := order.Verb, acl.Within(doc, name)
+	if order.Target != ops.Resource {
+		object = acl.Object{string(order.Target) + ":" + name}
 	}
 	a, err := s.client.Access(ctx, "", string(verb), object[0])
 	if err != nil || a.Elements || a.Answer == nil || a.Answer.Allowed {

@@ -30,6 +30,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 )
 
@@ -268,12 +270,26 @@ type failure struct{ Text string }
 
 func (f *failure) Error() string { return f.Text }
 
+// describe is an error with what to do next.
+func describe(err error) string {
+	hint := ""
+	if e, ok := errors.AsType[*admin.Error](err); ok {
+		hint = e.Hint
+	} else if e, ok := errors.AsType[*client.Error](err); ok && e.Reply.Code != api.CodeRefused {
+		hint = e.Reply.Hint
+	}
+	if hint == "" {
+		return err.Error()
+	}
+	return err.Error() + "\nHint: " + hint
+}
+
 func answer(w http.ResponseWriter, r *http.Request, f func(*http.Request) (any, error)) {
 	v, err := f(r)
 	w.Header().Set("Content-Type", "application/json")
 	if err != nil {
 		w.WriteHeader(http.StatusBadRequest)
-		v = map[string]string{"error": err.Error()}
+		v = map[string]string{"error": describe(err)}
 	}
 	if raw, ok := v.([]byte); ok {
 		w.Write(raw)

@@ -75,7 +75,7 @@ func TestReadAction(t *testing.T) {
 		`{"do":"stop","on":"web db"}`:              "is no name",
 		`{"do":"stop","on":"web","and":"another"}`: "unknown field",
 	} {
-		_, err := readAction(httptest.NewRequest("POST", "/", strings.NewReader(body)))
+		_, _, err := readAction(httptest.NewRequest("POST", "/", strings.NewReader(body)))
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: %v, want %q", body, err, want)
 		}

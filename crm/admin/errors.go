@@ -1,0 +1,80 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/cib"
+)
+
+// Error is a refusal with its cause and what to do next.
+type Error struct {
+	// Code names the cause: one of docs/reference-errors.md.
+	Code string
+	Err  error
+	// Hint says what to do next. It is empty where the code says enough.
+	Hint string
+}
+
+// Error implements error.
+func (e *Error) Error() string { return e.Err.Error() }
+
+// Unwrap returns the error itself.
+func (e *Error) Unwrap() error { return e.Err }
+
+// Failf is fmt.Errorf with a code.
+func Failf(code, format string, args ...any) *Error {
+	return &Error{Code: code, Err: fmt.Errorf(format, args...)}
+}
+
+// Next adds what to do next.
+func (e *Error) Next(format string, args ...any) *Error {
+	return &Error{Code: e.Code, Err: e.Err, Hint: fmt.Sprintf(format, args...)}
+}
+
+// ErrNeedsCluster says that a file will not do.
+var ErrNeedsCluster error = Failf("needs-cluster", "this needs a running cluster, and CIB_file is set")
+
+// NotFoundError says that a name means nothing in the cluster.
+type NotFoundError struct {
+	// Kind is "resource", "node" or "ticket".
+	Kind, Name string
+	// Known are the names that there are. The message uses them, so it is for who may see them all.
+	Known []string
+}
+
+// Error implements error.
+func (e *NotFoundError) Error() string {
+	switch e.Kind {
+	case "node":
+		return fmt.Sprintf("node %s is not in the cluster; there are %s", e.Name, strings.Join(e.Known, ", "))
+	case "ticket":
+		return fmt.Sprintf("ticket %s is not known here", e.Name)
+	}
+	text := e.Kind + " not found: " + e.Name
+	if near := cib.Nearest(e.Name, e.Known); near != "" {
+		text += fmt.Sprintf("; did you mean %q?", near)
+	}
+	return text
+}
+
+// Code returns the code of an error of these packages or of the daemon. It is empty for others.
+func Code(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Code
+	}
+	if e, ok := errors.AsType[*client.Error](err); ok {
+		return e.Reply.Code
+	}
+	if _, ok := errors.AsType[*NotFoundError](err); ok {
+		return api.CodeNotFound
+	}
+	if _, ok := errors.AsType[*acl.DeniedError](err); ok {
+		return api.CodeDenied
+	}
+	return ""
+}

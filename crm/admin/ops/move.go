@@ -1,0 +1,135 @@
+package ops
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/rule/iso8601"
+)
+
+// EndText writes the time at which a move or a ban ends, as rules have it. It is empty for the zero time.
+func EndText(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format("2006-01-02 15:04:05Z")
+}
+
+func move(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
+	if r.Node == "" {
+		return nil, admin.Failf("bad-usage", "move needs a node")
+	}
+	return place(ctx, c, r, false)
+}
+
+// ban keeps a resource off a node; without one, off the node that it runs on.
+func ban(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
+	if r.Node != "" {
+		return place(ctx, c, r, true)
+	}
+	v, err := c.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if r.Node, err = OnlyNode(v, r.Names[0], "to keep it off"); err != nil {
+		return nil, err
+	}
+	return place(ctx, c, r, true)
+}
+
+// OnlyNode returns the node that runs a resource. If none does or several do, the error asks for the node with a purpose.
+func OnlyNode(v *admin.View, id, purpose string) (string, error) {
+	if _, err := admin.FindResource(v.Document, id); err != nil {
+		return "", err
+	}
+	m, err := v.Model()
+	if err != nil {
+		return "", err
+	}
+	switch nodes := admin.ActiveNodes(m, id); len(nodes) {
+	case 0:
+		return "", admin.Failf("which-node", "%s runs nowhere: name the node %s", id, purpose)
+	case 1:
+		return nodes[0], nil
+	default:
+		return "", admin.Failf("which-node", "%s runs on %s: name the node %s", id, strings.Join(nodes, ", "), purpose)
+	}
+}
+
+func place(ctx context.Context, c admin.Cluster, r *Request, ban bool) (*Result, error) {
+	id, err := r.only()
+	if err != nil {
+		return nil, err
+	}
+	out := &Result{Resources: r.Names}
+	return out, c.Change(ctx, r.Message, client.Scope{}, func(doc *cib.Document) error {
+		if _, err := admin.FindResource(doc, id); err != nil {
+			return err
+		}
+		if out.Node, err = nodeName(doc, r.Node); err != nil {
+			return err
+		}
+		p := cib.Placement{Resource: id, Node: out.Node, Ban: ban, Promoted: r.Promoted, End: EndText(r.Until)}
+		out.Constraints = []string{cib.PlaceResource(&doc.Config, p)}
+		return nil
+	})
+}
+
+// nodeName returns the name of a node as it is configured. Remote and guest nodes are configured by their resources.
+func nodeName(doc *cib.Document, name string) (string, error) {
+	n, missing := admin.FindNode(doc, name)
+	if missing == nil {
+		return n.Name, nil
+	}
+	m, err := admin.FileView(doc).Model()
+	if err != nil {
+		return "", err
+	}
+	if n := m.NodeByName(name); n != nil {
+		return n.Name, nil
+	}
+	return "", missing
+}
+
+// clearMoves takes back moves and bans. Its node need not be in the cluster any more.
+func clearMoves(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
+	id, err := r.only()
+	if err != nil {
+		return nil, err
+	}
+	out := &Result{Resources: r.Names, Node: r.Node}
+	return out, c.Change(ctx, r.Message, client.Scope{}, func(doc *cib.Document) error {
+		if _, err := admin.FindResource(doc, id); err != nil {
+			return err
+		}
+		out.Constraints = nil
+		doc.Config.Constraints = slices.DeleteFunc(doc.Config.Constraints, func(k cib.Constraint) bool {
+			p, ok := k.Placement()
+			if !ok || p.Resource != id || !r.clears(p) {
+				return false
+			}
+			out.Constraints = append(out.Constraints, k.ID)
+			return true
+		})
+		return nil
+	})
+}
+
+// clears reports whether a request to clear means a move or ban of its resource.
+func (r *Request) clears(p cib.Placement) bool {
+	switch {
+	case r.Promoted && !p.Promoted:
+		return false
+	case r.Node != "" && !strings.EqualFold(p.Node, r.Node) && (p.Ban || !r.AnyMove):
+		return false
+	case !r.Expired:
+		return true
+	}
+	end, err := iso8601.ParseDate(p.End, time.Now(), time.Local)
+	return err == nil && end.Before(time.Now())
+}

@@ -1,0 +1,186 @@
+package ui
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/crm/admin/ops"
+	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/simulate"
+)
+
+const ordered = `property fencing-enabled=false
+primitive web ocf:test:Dummy meta resource-stickiness=100
+primitive p ocf:test:Dummy
+clone pc p
+primitive g1 ocf:test:Dummy
+primitive g2 ocf:test:Dummy
+group g g1 g2
+primitive u ocf:test:Dummy
+clone uc u meta globally-unique=true clone-max=2 clone-node-max=2
+location web-on-a web 10: a
+location g-on-a g 10: a
+location uc-on-c uc inf: c
+location uc-not-a uc -inf: a
+location uc-not-b uc -inf: b`
+
+// order is what the API and the page are asked.
+type order struct {
+	target       ops.Target
+	do, on, node string
+	seconds      int
+}
+
+// orderCase is one order in the words of each front end, and what must come of it.
+type orderCase struct {
+	name    string
+	prepare func(c *cluster)
+	// shell and tool are command lines. An empty one says that the front end has no words for the order.
+	shell, tool string
+	order       order
+
+	refused bool
+	// done are the starts and stops that follow, sorted.
+	done string
+	// has and lacks are parts of the configuration and the tickets afterwards; same says that those are as before.
+	has, lacks []string
+	same       bool
+}
+
+func typed(lines ...string) func(c *cluster) {
+	return func(c *cluster) {
+		for _, line := range lines {
+			c.must(line)
+		}
+	}
+}
+
+var orderCases = []orderCase{
+	{name: "stop", shell: "crm resource stop web", tool: "crm_resource -r web -m -p target-role -v Stopped",
+		order: order{do: "stop", on: "web"}, done: "stop web a"},
+	{name: "start of a cloned primitive", prepare: typed("crm resource stop p"),
+		shell: "crm resource start p", tool: "crm_resource -r p -m -p target-role -v Started", order: order{do: "start", on: "p"},
+		done: "start p a, start p b, start p c", lacks: []string{"Stopped"}},
+	{name: "stop of a group with a member that was started by name", prepare: typed("crm resource start g1"),
+		shell: "crm resource stop g", order: order{do: "stop", on: "g"}, done: "stop g1 a, stop g2 a"},
+	{name: "stop of nothing", shell: "crm resource stop wbe", tool: "crm_resource -r wbe -m -p target-role -v Stopped",
+		order: order{do: "stop", on: "wbe"}, refused: true, same: true},
+	{name: "move lifts a ban", prepare: typed("crm resource ban web b"), shell: "crm resource move web b", tool: "crm_resource -M -r web -N b",
+		order: order{do: "move", on: "web", node: "b"}, done: "start web b, stop web a", lacks: []string{"cli-ban"}},
+	{name: "move to no node", shell: "crm resource move web d", tool: "crm_resource -M -r web -N d",
+		order: order{do: "move", on: "web", node: "d"}, refused: true, same: true},
+	{name: "a second timed ban", prepare: typed("crm resource ban web b --for 1h"),
+		shell: "crm resource ban web c --for 1h", tool: "crm_resource -B -r web -N c -u PT1H",
+		order: order{do: "ban", on: "web", node: "c", seconds: 3600}, has: []string{"cli-ban-web-on-b", "cli-ban-web-on-c"}},
+	{name: "clear for another node than that of a timed move", prepare: typed("crm resource move web a --for 1h", "crm resource ban web b --for 1h"),
+		shell: "crm resource clear web b", tool: "crm_resource -U -r web -N b",
+		order: order{do: "clear", on: "web", node: "b"}, has: []string{"cli-prefer-web"}, lacks: []string{"cli-ban"}},
+	{name: "clear", prepare: typed("crm resource move web a", "crm resource ban web b", "crm resource ban g b"),
+		shell: "crm resource clear web", tool: "crm_resource -U -r web",
+		order: order{do: "clear", on: "web"}, has: []string{"cli-ban-g"}, lacks: []string{"cli-prefer", "cli-ban-web"}},
+	{name: "restart of a group with a member that was started by name", prepare: typed("crm resource start g1"),
+		shell: "crm resource restart g", tool: "crm_resource --restart -r g",
+		order: order{do: "restart", on: "g"}, done: "start g1 a, start g2 a, stop g1 a, stop g2 a", same: true},
+	{name: "restart leaves a stopped member stopped", prepare: typed("crm resource stop g2"),
+		shell: "crm resource restart g", tool: "crm_resource --restart -r g",
+		order: order{do: "restart", on: "g"}, done: "start g1 a, stop g1 a", same: true},
+	{name: "restart moves nothing", prepare: typed("crm resource move web b", "crm resource clear web"),
+		shell: "crm resource restart web", tool: "crm_resource --restart -r web",
+		order: order{do: "restart", on: "web"}, done: "start web b, stop web b", same: true},
+	{name: "restart of a cloned primitive", prepare: typed("crm resource meta p set target-role Started"),
+		shell: "crm resource restart p", tool: "crm_resource --restart -r p", order: order{do: "restart", on: "p"},
+		done: "start p a, start p b, start p c, stop p a, stop p b, stop p c", same: true},
+	{name: "restart of a clone on one node", tool: "crm_resource --restart -r pc -N b",
+		order: order{do: "restart", on: "pc", node: "b"}, done: "start p b, stop p b", same: true},
+	{name: "restart of what is unmanaged", prepare: typed("crm resource unmanage web"),
+		shell: "crm resource restart web", tool: "crm_resource --restart -r web", order: order{do: "restart", on: "web"}, refused: true, same: true},
+	{name: "restart that does not come back", prepare: func(c *cluster) { c.fail("u:0_start_0@c=1") },
+		shell: "crm resource restart uc", tool: "crm_resource --restart -r uc", order: order{do: "restart", on: "uc"}, refused: true, same: true},
+	{name: "cleanup of a unique clone", prepare: func(c *cluster) {
+		c.inject(simulate.Injection{Operations: []string{"u:0_start_0@c=1", "u:1_start_0@c=1"}})
+	}, shell: "crm resource cleanup uc", tool: "crm_resource -C -r uc", order: order{do: "cleanup", on: "uc"}, done: "start u:0 c, start u:1 c"},
+	{name: "unmanage", shell: "crm resource unmanage p", tool: "crm_resource -r p -m -p is-managed -v false",
+		order: order{do: "unmanage", on: "p"}, has: []string{"clone pc p meta is-managed=false"}},
+	{name: "standby", shell: "crm node standby b", tool: "crm_standby -N b -v on",
+		order: order{target: ops.Node, do: "standby", on: "b"}, done: "stop p b", has: []string{"standby=on"}},
+	{name: "online", prepare: typed("crm node standby b"), shell: "crm node online b", tool: "crm_standby -N b -v off",
+		order: order{target: ops.Node, do: "online", on: "b"}, done: "start p b"},
+	{name: "online after a standby until the reboot", prepare: typed("crm node standby b reboot"), shell: "crm node online B",
+		order: order{target: ops.Node, do: "online", on: "B"}, done: "start p b"},
+	{name: "grant", shell: "crm site ticket grant t", tool: "crm_ticket -t t -g -f",
+		order: order{target: ops.Ticket, do: "grant", on: "t"}, has: []string{"ticket t granted=true standby= ."}},
+	{name: "standby of a ticket", prepare: typed("crm site ticket grant t"), shell: "crm site ticket standby t", tool: "crm_ticket -t t -s",
+		order: order{target: ops.Ticket, do: "standby", on: "t"}, has: []string{"ticket t granted=true standby=true ."}},
+	{name: "revoke", prepare: typed("crm site ticket grant t"), shell: "crm site ticket revoke t", tool: "crm_ticket -t t -r -f",
+		order: order{target: ops.Ticket, do: "revoke", on: "t"}, has: []string{"ticket t granted=false"}},
+	{name: "delete of no ticket", shell: "crm site ticket delete t", tool: "crm_ticket -t t -C",
+		order: order{target: ops.Ticket, do: "delete", on: "t"}, refused: true, same: true},
+}
+
+// stored is the configuration and the tickets, with single blanks between words.
+func (c *cluster) stored() string {
+	doc := c.now().Document
+	text := strings.ReplaceAll(cibcrm.Print(&doc.Config, cibcrm.PrintOptions{}), "\\\n", "")
+	for _, t := range doc.Status.Tickets {
+		text += " ticket " + t.ID + " granted=" + t.Granted + " standby=" + t.Standby + " ."
+	}
+	return strings.Join(strings.Fields(text), " ")
+}
+
+// frontEnds returns, by its name, how each front end gives the order.
+func (row *orderCase) frontEnds() map[string]func(c *cluster) (string, bool) {
+	o := row.order
+	ways := map[string]func(c *cluster) (string, bool){
+		"api": func(c *cluster) (string, bool) {
+			switch o.target {
+			case ops.Node:
+				return c.api(api.PathNodeOrder, api.NodeOrder{Node: o.on, Order: o.do})
+			case ops.Ticket:
+				return c.api(api.PathTicketOrder, api.TicketOrder{Ticket: o.on, Order: o.do})
+			default:
+				return c.api(api.PathResourceDo, api.ResourceOrder{Resource: o.on, Order: o.do, Node: o.node, Lifetime: int64(o.seconds)})
+			}
+		},
+		"page": func(c *cluster) (string, bool) {
+			return c.web("/api/do", map[string]any{"target": o.target, "do": o.do, "on": o.on, "node": o.node, "lifetime": o.seconds})
+		},
+	}
+	for name, line := range map[string]string{"shell": row.shell, "tool": row.tool} {
+		if line != "" {
+			ways[name] = func(c *cluster) (string, bool) { return c.run(line) }
+		}
+	}
+	return ways
+}
+
+// An order has the same result, whichever front end it comes through.
+func TestOrders_EachFrontEnd(t *testing.T) {
+	for _, row := range orderCases {
+		for name, give := range row.frontEnds() {
+			t.Run(row.name+"/"+name, func(t *testing.T) {
+				c := newCluster(t, ordered)
+				if row.prepare != nil {
+					row.prepare(c)
+				}
+				before, from := c.stored(), len(c.done)
+				if said, ok := give(c); ok == row.refused {
+					t.Fatalf("success = %v: %s", ok, said)
+				}
+				after := c.stored()
+				if done := strings.Join(slices.Sorted(slices.Values(c.done[from:])), ", "); done != row.done && !row.refused {
+					t.Errorf("done: %s, want %s", done, row.done)
+				}
+				if row.same && after != before {
+					t.Errorf("the configuration is\n%s, and was\n%s", after, before)
+				}
+				for _, part := range slices.Concat(row.has, row.lacks) {
+					if want := slices.Contains(row.has, part); strings.Contains(after, part) != want {
+						t.Errorf("has %q = %v: %s", part, !want, after)
+					}
+				}
+			})
+		}
+	}
+}
