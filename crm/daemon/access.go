@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/daemon/authority"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/transport/keyring"
 )
@@ -25,9 +26,8 @@ const listenAgain = 5 * time.Second
 // certify signs a certificate for a client on another machine.
 func (d *instance) certify(r api.CertificateRequest) (string, command.Access, error) {
 	var out command.Access
-	d.authority.mu.Lock()
-	ca, cas := d.authority.ca, d.authority.id.CAs // those of now: they change while the daemon runs
-	d.authority.mu.Unlock()
+	ca, id := d.authority.Identity() // those of now: they change while the daemon runs
+	cas := id.CAs
 	if ca == nil {
 		return "", out, &server.StateError{Message: "this node has no key to sign certificates with: voters have it", Hint: "ask a node that votes (\"crm cluster status\")"}
 	}
@@ -88,9 +88,7 @@ func (s *shownToClients) get() (*tls.Certificate, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	s.d.authority.mu.Lock()
-	ca, id := s.d.authority.ca, s.d.authority.id
-	s.d.authority.mu.Unlock()
+	ca, id := s.d.authority.Identity()
 	if s.cert != nil && s.by == ca && now.Before(s.renew) {
 		return s.cert, nil
 	}
@@ -108,7 +106,7 @@ func (s *shownToClients) get() (*tls.Certificate, error) {
 	s.by = ca
 	s.cert, s.renew = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: id.Key, Leaf: leaf}, keyring.RenewAt(leaf)
 	if ca == nil {
-		s.renew = now.Add(roundTime) // it may come to vote, and is renewed elsewhere
+		s.renew = now.Add(authority.RoundTime) // it may come to vote, and is renewed elsewhere
 	}
 	return s.cert, nil
 }

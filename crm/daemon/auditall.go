@@ -5,24 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/daemon/peer"
 )
 
-// patience is how long a member may take for the answer.
-func (m *pastNotice) patience() time.Duration {
-	if len(m.Audit) > 0 || len(m.Copies) > 0 || m.Secrets {
-		return pastAudit
-	}
-	if m.Dump != nil {
-		return dumpPatience
-	}
-	return pastTime
-}
-
 // auditHere asks the audit log of this node, and says whose it is.
-func (p *past) auditHere(ctx context.Context, query []byte) ([]byte, error) {
+func (p *peerRequests) auditHere(ctx context.Context, query []byte) ([]byte, error) {
 	var q audit.Query
 	if err := json.Unmarshal(query, &q); err != nil {
 		return nil, err
@@ -38,13 +27,13 @@ func (p *past) auditHere(ctx context.Context, query []byte) ([]byte, error) {
 	}
 	data, err := p.d.client.Records(ctx, query)
 	if err != nil {
-		return pack(audit.Answer{Node: p.d.name, Error: err.Error()})
+		return peer.Pack(audit.Answer{Node: p.d.name, Error: err.Error()})
 	}
 	return data, nil
 }
 
 // audits asks the audit logs of all members that can be reached, or this node's alone if the query names it.
-func (p *past) audits(ctx context.Context, q audit.Query) ([]audit.Answer, error) {
+func (p *peerRequests) audits(ctx context.Context, q audit.Query) ([]audit.Answer, error) {
 	query, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
@@ -56,18 +45,18 @@ func (p *past) audits(ctx context.Context, q audit.Query) ([]audit.Answer, error
 	var out []audit.Answer
 	answers := [][]byte{here}
 	if q.Node != p.d.name {
-		answers = append(answers, p.ask(ctx, pastNotice{Audit: query})...)
+		answers = append(answers, p.askAll(ctx, peerRequest{Audit: query})...)
 	}
 	for _, data := range answers {
 		var a audit.Answer
-		if err := unpack(data, &a); err != nil {
+		if err := peer.Unpack(data, &a); err != nil {
 			p.d.log.Warn("audit log of a member", "error", err)
 			continue
 		}
 		out = append(out, a)
 	}
 	if q.Copies {
-		copies, err := p.d.copies.askAll(ctx, q, out)
+		copies, err := p.d.copies.AskAll(ctx, q, out)
 		if err != nil {
 			return nil, err
 		}

@@ -66,7 +66,7 @@ func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index
 			} else {
 				data["intent"] = head.Seq
 			}
-			c.d.copies.wake()
+			c.d.copies.Wake()
 		}
 	}
 	return func(index uint64, refusal, err error) {

@@ -12,10 +12,11 @@ import (
 	"github.com/quorate/quorate/crm/admin/advisory"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/base/version"
+	"github.com/quorate/quorate/crm/daemon/peer"
 )
 
 // buildHere says what the programs of this node are made of.
-func (p *past) buildHere() api.Build {
+func (p *peerRequests) buildHere() api.Build {
 	b := api.Build{Node: p.d.name, Version: version.Version, Go: runtime.Version()}
 	add := func(info *debug.BuildInfo) {
 		b.Modules = append(b.Modules, advisory.Stdlib+"@"+info.GoVersion)
@@ -38,11 +39,11 @@ func (p *past) buildHere() api.Build {
 }
 
 // builds is buildHere for all members that answer.
-func (p *past) builds(ctx context.Context) ([]api.Build, error) {
+func (p *peerRequests) builds(ctx context.Context) ([]api.Build, error) {
 	out := []api.Build{p.buildHere()}
-	for _, data := range p.ask(ctx, pastNotice{Build: true}) {
+	for _, data := range p.askAll(ctx, peerRequest{Build: true}) {
 		var b api.Build
-		if unpack(data, &b) == nil {
+		if peer.Unpack(data, &b) == nil {
 			out = append(out, b)
 		}
 	}

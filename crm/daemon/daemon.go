@@ -26,7 +26,6 @@ import (
 	"github.com/quorate/quorate/agents/runner"
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/acl/accounts"
-	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit/anomaly"
 	"github.com/quorate/quorate/crm/base/version"
@@ -109,7 +108,7 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 	if err != nil {
 		return &ConfigError{err}
 	}
-	srv, err := server.New(server.Config{Backend: p.backend(), Policy: policy, Logger: p.log.Named("api"), Denied: p.denied, Entered: p.entered, Accounts: &p.people})
+	srv, err := server.New(server.Config{Backend: backend{p}, Policy: policy, Logger: p.log.Named("api"), Denied: p.denied, Entered: p.entered, Accounts: &p.people})
 	if err != nil {
 		return err
 	}
@@ -311,7 +310,7 @@ func (p *process) denied(what *acl.DeniedError, endpoint string) {
 	}
 	if d := p.current(); d != nil {
 		d.anomalies.observe(anomaly.Refusals, id.Name(), 1)
-		d.copies.wake()
+		d.copies.Wake()
 	}
 	if p.refused.note("denied", id.String(), verb+" "+object+" "+endpoint, map[string]any{"uid": int64(id.UID), "gid": int64(id.GID), "pid": int64(id.PID),
 		"user": id.User, "login": id.Login, "certificate": id.Certificate, "address": id.Address, "verb": verb, "object": object, "endpoint": endpoint, "reason": short(what.Detail)}) {
@@ -325,84 +324,6 @@ func (p *process) entered(id acl.Identity) {
 	if p.logins.put([4]string{id.String(), id.Login, id.Certificate, host}, struct{}{}, time.Now(), time.Hour) {
 		p.refused.write("login", map[string]any{"actor": id.String(), "user": id.User, "login": id.Login, "certificate": id.Certificate, "address": id.Address})
 	}
-}
-
-// backend answers for the present instance, or for a node that is in no cluster.
-func (p *process) backend() server.Backend {
-	with := func() (*server.Backend, error) {
-		inst := p.current()
-		if inst == nil {
-			return nil, p.paths.notMember()
-		}
-		return &inst.answers, nil
-	}
-	return forwarding(with, server.Backend{
-		Node: func() string {
-			if inst := p.current(); inst != nil {
-				return inst.name
-			}
-			return ""
-		},
-		Local: func() api.Local {
-			b, err := with()
-			if err != nil {
-				out := api.Local{Version: version.Version, Started: p.started.UTC()}
-				if r, err := p.paths.removal(); r != nil && err == nil {
-					e := r.problem()
-					out.Waits = e.Message + "; " + e.Hint
-				}
-				return out
-			}
-			return b.Local()
-		},
-		Stop: func(ctx context.Context, actor string) error {
-			b, err := with()
-			if err != nil {
-				// Nothing to leave: end at once.
-				return syscall.Kill(os.Getpid(), syscall.SIGTERM)
-			}
-			return b.Stop(ctx, actor)
-		},
-		Init: func(ctx context.Context, r api.InitRequest) error {
-			return p.found(ctx, "cluster-made", map[string]any{"name": r.Node, "cluster": r.Cluster}, func() error {
-				own, err := p.opener(ctx)
-				if err != nil {
-					return err
-				}
-				return initCluster(ctx, p.paths, r, own, time.Now())
-			})
-		},
-		Join: func(ctx context.Context, r api.JoinRequest) error {
-			return p.found(ctx, "cluster-joined", map[string]any{"name": r.Node}, func() error { return joinCluster(ctx, p.paths, r) })
-		},
-		// The runner is connected later.
-		Metadata: func(ctx context.Context, agent string) ([]byte, error) {
-			return directory{p.client}.metadata(ctx, agent)
-		},
-		Agents: func(ctx context.Context, class string) ([]string, error) { return directory{p.client}.list(ctx, class) },
-		Clients: func() []api.Client {
-			b, err := with()
-			if err != nil {
-				return []api.Client{}
-			}
-			return b.Clients()
-		},
-		SignOn: func(c api.Client, index uint64) (<-chan api.Message, func()) {
-			b, err := with()
-			if err != nil {
-				return nil, func() {}
-			}
-			return b.SignOn(c, index)
-		},
-		Records: func(ctx context.Context, from uint64) ([]byte, error) { return p.client.Lines(ctx, from) },
-		Events: func(ctx context.Context, after server.Cursor) ([]server.EncodedEvent, server.Cursor, error) {
-			b, err := with()
-			if err != nil {
-				return nil, after, err
-			}
-			return b.Events(ctx, after)
-		},
-	})
 }
 
 // found makes or joins a cluster, records that, starts the instance and returns when it can be asked.

@@ -8,6 +8,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/daemon/peer"
 	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/transport"
 )
@@ -33,7 +34,7 @@ type deferrals struct {
 
 // deferredNotice tells the other members.
 type deferredNotice struct {
-	Kind noticeKind     `cbor:"1,keyasint"`
+	Kind peer.Kind      `cbor:"1,keyasint"`
 	Term uint64         `cbor:"2,keyasint"`
 	List []api.Deferral `cbor:"3,keyasint,omitempty"`
 }
@@ -60,18 +61,13 @@ func (d *deferrals) set(term uint64, list []controller.Deferral) {
 	}
 }
 
-// take takes a notice of the leader at now; false = it is another notice.
-func (d *deferrals) take(payload []byte, now time.Time) bool {
-	var n deferredNotice
-	if len(payload) > maxNotice || cbor.Unmarshal(payload, &n) != nil || n.Kind != noticeDeferred {
-		return false
-	}
+// take takes a notice of the leader at now.
+func (d *deferrals) take(n *deferredNotice, now time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if n.Term >= d.term {
 		d.term, d.list, d.heard = n.Term, n.List, now
 	}
-	return true
 }
 
 // of is the list of the leader of the term, as far as it is known at now. Without quorum there is none: all waits for that.
@@ -92,11 +88,11 @@ func (d *deferrals) own() (payload []byte, more bool) {
 		return nil, false
 	}
 	for list := d.list; ; list = list[:len(list)/2] {
-		payload, err := cbor.Marshal(&deferredNotice{Kind: noticeDeferred, Term: d.term, List: list})
+		payload, err := cbor.Marshal(&deferredNotice{Kind: peer.KindDeferred, Term: d.term, List: list})
 		if err != nil {
 			return nil, false
 		}
-		if len(payload) <= maxNotice || len(list) == 0 {
+		if len(payload) <= peer.MaxNotice || len(list) == 0 {
 			return payload, len(d.list) > 0
 		}
 	}

@@ -5,7 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/fxamacker/cbor/v2"
+
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/daemon/peer"
 	"github.com/quorate/quorate/crm/node/controller"
 )
 
@@ -15,7 +18,7 @@ func TestDeferrals(t *testing.T) {
 	leader, other := newDeferrals(nil), newDeferrals(nil)
 	leader.set(7, []controller.Deferral{{Operation: "start", Resource: "web", Node: "n1", Reason: controller.WaitsForOperation, Text: "under way: stop of web on n2", Ends: "that has ended"}})
 	payload, more := leader.own()
-	if !more || !other.take(payload, now) {
+	if !more || !other.hear(payload, now) {
 		t.Fatalf("notice %q, repeated %v: not taken", payload, more)
 	}
 	for _, d := range []*deferrals{leader, other} {
@@ -34,7 +37,7 @@ func TestDeferrals(t *testing.T) {
 	}
 	leader.set(7, nil)
 	payload, more = leader.own()
-	if !other.take(payload, now) || more || len(other.of(7, true, now)) > 0 {
+	if !other.hear(payload, now) || more || len(other.of(7, true, now)) > 0 {
 		t.Errorf("the end of it: %+v, repeated %v", other.of(7, true, now), more)
 	}
 	if again, _ := other.own(); again != nil {
@@ -45,11 +48,18 @@ func TestDeferrals(t *testing.T) {
 		long[i].Text = strings.Repeat("x", 1000)
 	}
 	leader.set(7, long)
-	if payload, _ = leader.own(); len(payload) > maxNotice {
+	if payload, _ = leader.own(); len(payload) > peer.MaxNotice {
 		t.Errorf("a notice of %d bytes", len(payload))
 	}
-	if other.take([]byte("no notice"), now) {
-		t.Error("took what is no notice")
-	}
 	var _ = api.Deferral(long[0]) // the two types stay the same
+}
+
+// hear takes an encoded notice, and reports whether it is one.
+func (d *deferrals) hear(payload []byte, now time.Time) bool {
+	var n deferredNotice
+	if cbor.Unmarshal(payload, &n) != nil || n.Kind != peer.KindDeferred {
+		return false
+	}
+	d.take(&n, now)
+	return true
 }

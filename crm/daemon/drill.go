@@ -38,7 +38,7 @@ type drillAsked struct {
 }
 
 // drill has nodes pull their links for a time, all at the same moment, or with no time put them back.
-func (p *past) drill(ctx context.Context, r api.DrillRequest, actor string) (api.DrillReply, error) {
+func (p *peerRequests) drill(ctx context.Context, r api.DrillRequest, actor string) (api.DrillReply, error) {
 	s, err := p.d.loop.State(ctx, false)
 	if err != nil {
 		return api.DrillReply{}, err
@@ -70,9 +70,9 @@ func (p *past) drill(ctx context.Context, r api.DrillRequest, actor string) (api
 			continue
 		}
 		group.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, pastTime)
+			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 			defer cancel()
-			if answer := p.one(ctx, id, pastNotice{Drill: &ask}); string(answer) != "yes" {
+			if answer := p.askOnce(ctx, id, peerRequest{Drill: &ask}); string(answer) != "yes" {
 				mu.Lock()
 				defer mu.Unlock()
 				refused = append(refused, name)
@@ -92,7 +92,7 @@ func (p *past) drill(ctx context.Context, r api.DrillRequest, actor string) (api
 }
 
 // begin takes this node's links or disk away soon.
-func (p *past) begin(ask *drillAsked) error {
+func (p *peerRequests) begin(ask *drillAsked) error {
 	if ask.Disk {
 		return p.d.fillDisk(ask)
 	}
@@ -104,7 +104,7 @@ func (p *past) begin(ask *drillAsked) error {
 }
 
 // endDrill has nodes put their links back.
-func (p *past) endDrill(ctx context.Context, ids map[string]membership.NodeID) {
+func (p *peerRequests) endDrill(ctx context.Context, ids map[string]membership.NodeID) {
 	p.d.net.cable.mend()
 	for range drillCalls {
 		for name, id := range ids {

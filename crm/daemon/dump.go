@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/membership"
 )
 
-// dumpPatience is how long a member may take for the next piece of a dump: the runner waits ten seconds for one.
-const dumpPatience = 30 * time.Second
+// dumpTimeout is how long a member may take for the next piece of a dump: the runner waits ten seconds for one.
+const dumpTimeout = 30 * time.Second
 
 // dumpAsked asks a member for the next piece of the data of a resource that runs there.
 type dumpAsked struct {
@@ -33,7 +33,7 @@ type dumpAnswer struct {
 }
 
 // dump returns the next piece of the data of a resource, from the node where it runs. They are encrypted there, for the readers of backups that that node knows.
-func (p *past) dump(ctx context.Context, r api.DumpRequest, actor string) (api.DumpReply, error) {
+func (p *peerRequests) dump(ctx context.Context, r api.DumpRequest, actor string) (api.DumpReply, error) {
 	ask := runner.Dump{ID: r.ID, Resource: r.Resource, Program: r.Program, Most: r.Most, Time: r.Time, Actor: short(actor)}
 	var a dumpAnswer
 	if r.Node == "" || strings.EqualFold(r.Node, p.d.name) {
@@ -48,9 +48,9 @@ func (p *past) dump(ctx context.Context, r api.DumpRequest, actor string) (api.D
 			return api.DumpReply{}, &server.StateError{Message: fmt.Sprintf("no member of the cluster is called %q", r.Node), Hint: "\"crm node show\" lists them"}
 		}
 		ask.Actor += " on " + p.d.name
-		ctx, cancel := context.WithTimeout(ctx, dumpPatience)
+		ctx, cancel := context.WithTimeout(ctx, dumpTimeout)
 		defer cancel()
-		data := p.one(ctx, membership.NodeID(s.Members[i].NodeID), pastNotice{Dump: &dumpAsked{ask}})
+		data := p.askOnce(ctx, membership.NodeID(s.Members[i].NodeID), peerRequest{Dump: &dumpAsked{ask}})
 		if len(data) == 0 {
 			return api.DumpReply{}, &server.StateError{Message: r.Node + " gave no answer in time", Hint: "look at \"crm cluster status\", and whether quorated there is as new as here"}
 		}
@@ -64,7 +64,7 @@ func (p *past) dump(ctx context.Context, r api.DumpRequest, actor string) (api.D
 	return api.DumpReply{ID: a.Dump.ID, Data: a.Data, Ended: a.Dump.Ended, Bytes: a.Dump.Bytes}, nil
 }
 
-func (p *past) dumpHere(ctx context.Context, ask runner.Dump) (a dumpAnswer) {
+func (p *peerRequests) dumpHere(ctx context.Context, ask runner.Dump) (a dumpAnswer) {
 	var err error
 	if a.Data, a.Dump, err = p.d.client.Dump(ctx, ask); err != nil {
 		if errors.Is(err, runner.ErrGone) {
@@ -76,7 +76,7 @@ func (p *past) dumpHere(ctx context.Context, ask runner.Dump) (a dumpAnswer) {
 }
 
 // dumped answers another member.
-func (p *past) dumped(ctx context.Context, m *dumpAsked) []byte {
+func (p *peerRequests) dumped(ctx context.Context, m *dumpAsked) []byte {
 	data, err := cbor.Marshal(p.dumpHere(ctx, m.Dump))
 	if err != nil {
 		p.d.log.Warn("data of a resource", "resource", short(m.Dump.Resource), "error", err)

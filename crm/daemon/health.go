@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/daemon/authority"
 	"github.com/quorate/quorate/transport/keyring"
 )
 
@@ -27,7 +28,7 @@ const caNotice = 180 * 24 * time.Hour
 func (d *instance) health(out *api.Local, alerts []cib.Alert, now time.Time) {
 	h := &api.Health{Goroutines: runtime.NumGoroutine()}
 	var problem string
-	h.CertificateEnds, h.CertificateRenew, problem, h.Authority = d.authority.validity()
+	h.CertificateEnds, h.CertificateRenew, problem, h.Authority = d.authority.Validity()
 	warn := func(format string, args ...any) { out.Warnings = append(out.Warnings, fmt.Sprintf(format, args...)) }
 	day := func(t time.Time) string { return t.UTC().Format(time.DateOnly) }
 	switch {
@@ -36,16 +37,16 @@ func (d *instance) health(out *api.Local, alerts []cib.Alert, now time.Time) {
 	case now.After(h.CertificateRenew.Add(2 * epochTime)):
 		warn("the certificates of %s end on %s and could not be renewed since %s: %s", d.name, day(h.CertificateEnds), day(h.CertificateRenew), orElse(problem, "is the clock right?"))
 	}
-	if own := d.authority.signer(); len(own) == 1 {
+	if own := d.authority.Signer(); len(own) == 1 {
 		if ca, err := x509.ParseCertificate(own[0]); err == nil && now.After(ca.NotAfter.Add(-caNotice)) {
 			warn("the certificate authority of the cluster ends on %s: crm key rotate --ca makes a new one", day(ca.NotAfter))
 		}
 	}
-	if d.authority.keyless(now) {
+	if d.authority.Keyless(now) {
 		warn("%s votes, and no voter has given it the CA key: without one that has it, no node can join and no certificate is renewed; \"crm key rotate --ca\" makes another authority then, to which nodes that are off now have to join anew", d.name)
 	}
 	for _, p := range out.Peers {
-		if p.ClockAhead != nil && p.ClockAhead.Abs() >= clockAlarm {
+		if p.ClockAhead != nil && p.ClockAhead.Abs() >= authority.ClockAlarm {
 			warn("the clock of %s is %v ahead of the one of %s: set them by the network (chronyd or systemd-timesyncd)", p.Node, p.ClockAhead.Round(time.Millisecond), d.name)
 		}
 	}

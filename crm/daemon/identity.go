@@ -383,7 +383,7 @@ func (j joins) Join(ctx context.Context, source netip.AddrPort, req *stream.Join
 	if err := checkRoom(s); err != nil {
 		return nil, err
 	}
-	ca := d.authority.authority()
+	ca := d.authority.CA()
 	if ca == nil {
 		return nil, &stream.RefusedError{Refusal: stream.RefusedBusy, Text: "node " + d.name + " does not have the CA key of the cluster, which only voters have"}
 	}
@@ -448,7 +448,7 @@ func linksOf(s *command.State, name string) []cib.NodeLink {
 func (d *instance) joinAddresses(s *command.State) (list []netip.AddrPort, err error) {
 	local := d.local()
 	names := local.Voters
-	if d.authority.authority() != nil {
+	if d.authority.CA() != nil {
 		names = append([]string{d.name}, slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == d.name })...)
 	} else {
 		names = slices.DeleteFunc(slices.Clone(names), func(n string) bool { return n == d.name })
@@ -503,7 +503,7 @@ func (d *instance) issueToken(ctx context.Context, r api.TokenRequest, actor str
 	if err != nil {
 		return api.TokenReply{}, err
 	}
-	certs, err := keyring.ParseCAs(d.authority.signer())
+	certs, err := keyring.ParseCAs(d.authority.Signer())
 	if err != nil {
 		return api.TokenReply{}, err
 	}

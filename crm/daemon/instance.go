@@ -25,16 +25,17 @@ import (
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/daemon/auditcopy"
+	"github.com/quorate/quorate/crm/daemon/authority"
+	"github.com/quorate/quorate/crm/daemon/messages"
+	"github.com/quorate/quorate/crm/daemon/peer"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/node/controller"
-	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/fencing/watchdog"
 	"github.com/quorate/quorate/membership"
-	"github.com/quorate/quorate/transport"
 	"github.com/quorate/quorate/transport/keyring"
 )
 
@@ -51,7 +52,8 @@ type instance struct {
 	client  *runner.Client
 	started time.Time
 
-	authority *authority
+	peers     *peer.Endpoint
+	authority *authority.Authority
 	rotated   uint64 // index of the rotation for which connections were made anew; belongs to runRounds
 	ables     *unrunnable
 	rounds    chan struct{} // asks for a round of the authority
@@ -60,14 +62,13 @@ type instance struct {
 	deferred  *deferrals
 	alerts    *alerts
 	decisions *decisions
-	past      *past
-	copies    *auditCopies
+	requests  *peerRequests
+	copies    *auditcopy.Replicator
 	anomalies *anomalies
 	events    *events
-	exchange  *exchange
+	bus       *messages.Bus
 	timings   *timings
 	trace     *trace
-	answers   server.Backend
 
 	changes changeLog
 	unarmed atomic.Pointer[string] // why the watchdog could not be armed; nil = it could
@@ -94,7 +95,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 		return nil, err
 	}
 	d.changes.d, d.changes.refused.write = d, d.note
-	d.copies, d.anomalies = newAuditCopies(d), newAnomalies(d)
+	d.anomalies = newAnomalies(d)
 	var snap *raftpb.Snapshot
 	rlog, err := raftlog.Open(p.logDir(), raftlog.Options{Checked: func(s *raftpb.Snapshot) { snap = s }})
 	if err != nil {
@@ -166,7 +167,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 		if slices.ContainsFunc(list, func(e api.Event) bool {
 			return e.Node == d.name || e.Kind == api.EventNode || e.Kind == api.EventFencing
 		}) {
-			d.copies.wake() // the runner has recorded a run, or others keep the log now
+			d.copies.Wake() // the runner has recorded a run, or others keep the log now
 		}
 	}
 	d.loop.onAnswer = d.timings.decided
@@ -183,8 +184,10 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 		return nil, err
 	}
 	d.loop.net, d.loop.spared = d.net, d.net.spared
-	d.manualOps = newManualOps(d)
-	d.past = newPast(d)
+	d.peers = peer.New(peer.Config{Streams: d.net.stream, Log: d.log, Spawn: d.net.group.Go, Numbers: uint64(incarnation)})
+	d.manualOps = newManualOps(d, d.peers)
+	d.requests = newPeerRequests(d, d.peers)
+	d.copies = newAuditCopies(d)
 	d.loop.byHand = d.manualOps.finished
 	d.alerts = newAlerts(d.name, uint64(incarnation), time.Now(), func(req agents.Request) error {
 		if s, err := d.loop.State(context.Background(), false); err == nil {
@@ -195,24 +198,19 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.loop.onAlerts = d.alerts.tell
 	d.deferred = newDeferrals(d.net.all)
 	d.loop.onDeferred = d.deferred.set
-	d.exchange = newExchange(d.name, time.Now())
-	d.exchange.tell = d.events.now
-	d.exchange.members = func() []exchangeMember { online, _ := d.exchangeMembers(); return online }
-	d.exchange.down = func() []string { _, down := d.exchangeMembers(); return down }
-	d.exchange.send = func(to membership.NodeID, payload []byte) error {
-		return d.net.stream.Send(to, transport.ClassClient, payload)
-	}
-	d.exchange.level2 = func() bool {
+	peer.Handle(d.peers, peer.MaxNotice, func(_ context.Context, _ membership.NodeID, n *deferredNotice) {
+		d.deferred.take(n, time.Now())
+	}, peer.KindDeferred)
+	d.bus = messages.New(messages.Config{Node: d.name, Peers: d.peers, Members: d.busMembers, Publish: d.events.now, Level2: func() bool {
 		s, err := d.loop.State(context.Background(), false)
 		return err == nil && s.Feature >= command.Level2
-	}
-	d.loop.onMessages = func(list []command.Applied) { d.exchange.ordered(list, time.Now()) }
-	if d.authority, err = newAuthority(d.id, d.keys, d.log); err != nil {
+	}})
+	d.loop.onMessages = func(list []command.Applied) { d.bus.Ordered(list, time.Now()) }
+	d.authority, err = authority.New(authority.Config{Node: d.id, Keys: d.keys, Peers: d.peers, Log: d.log,
+		Show: d.net.show, Note: d.note, Propose: d.proposeAuthority})
+	if err != nil {
 		return nil, err
 	}
-	d.authority.send, d.authority.show, d.authority.note = d.net.notice, d.net.show, d.note
-	d.authority.propose = d.proposeAuthority
-	d.answers = d.backend()
 	return d, nil
 }
 
@@ -258,7 +256,7 @@ func (d *instance) Run(ctx context.Context) error {
 	links := &links{d: d}
 	d.events.look = links.look
 	group.Go(func() { d.events.Run(ctx) })
-	group.Go(func() { d.exchange.Run(ctx) })
+	group.Go(func() { d.bus.Run(ctx) })
 	group.Go(func() { links.Run(ctx) })
 	err := <-errs
 	cancel()
@@ -274,10 +272,12 @@ const epochTime = time.Hour
 
 // runRounds does what is due from time to time, until ctx ends.
 func (d *instance) runRounds(ctx context.Context) {
-	round := time.NewTicker(roundTime)
+	round := time.NewTicker(authority.RoundTime)
 	defer round.Stop()
 	// All nodes do it at the full minute, so that their entries share the saves.
-	untilVouch := func() time.Duration { return time.Until(time.Now().Truncate(roundTime).Add(roundTime)) }
+	untilVouch := func() time.Duration {
+		return time.Until(time.Now().Truncate(authority.RoundTime).Add(authority.RoundTime))
+	}
 	vouch := time.NewTimer(untilVouch())
 	defer vouch.Stop()
 	key := time.NewTimer(0)
@@ -319,21 +319,21 @@ func (d *instance) wakeRounds() {
 
 func (d *instance) round() {
 	var rotation *command.Rotation
-	p := peers{keys: map[membership.NodeID][]byte{}, connected: d.net.connected()}
+	p := authority.Peers{Keys: map[membership.NodeID][]byte{}, Connected: d.net.connected()}
 	done := make(chan struct{})
 	ok := d.loop.post(func() {
 		defer close(done)
 		s := d.loop.n.State()
-		p.cas, p.rotation = s.CAs, s.Rotation
+		p.CAs, p.Rotation = s.CAs, s.Rotation
 		rotation = s.Rotation
 		for i := range s.Members {
 			if m := &s.Members[i]; !m.Removed {
-				p.keys[membership.NodeID(m.NodeID)] = m.Key
+				p.Keys[membership.NodeID(m.NodeID)] = m.Key
 			}
 		}
 		for _, id := range d.loop.n.Members().Voters {
 			if m := s.MemberByRaftID(uint64(id)); m != nil {
-				p.voters = append(p.voters, membership.NodeID(m.NodeID))
+				p.Voters = append(p.Voters, membership.NodeID(m.NodeID))
 			}
 		}
 	})
@@ -347,7 +347,7 @@ func (d *instance) round() {
 				d.net.refresh()
 			}
 		}
-		d.authority.round(time.Now(), p)
+		d.authority.Round(time.Now(), p)
 	case <-d.loop.quit:
 	}
 }
@@ -373,7 +373,7 @@ func (d *instance) vouch(ctx context.Context) {
 		d.log.Warn("head of the audit log", "error", err)
 		return
 	}
-	d.copies.wake()
+	d.copies.Wake()
 	// A question to the leader wakes every member. It is needless where the log was compared, and has not grown.
 	s, err := d.loop.State(ctx, false)
 	d.mu.Lock()
@@ -451,7 +451,7 @@ func (d *instance) note(event string, data map[string]any) {
 	if err := d.client.Note(event, data); err != nil {
 		d.log.Error("audit log", "event", event, "error", err)
 	}
-	d.copies.wake()
+	d.copies.Wake()
 }
 
 // onHello takes over the runs of an earlier node process, and what may be active from before.
@@ -510,69 +510,6 @@ func (d *instance) record(r controller.DecisionRecord) {
 		d.log.Debug("decision", "term", r.Term, "transition", r.Transition, "index", r.Index, "actions", r.Actions)
 	}
 	d.decisions.add(&r)
-}
-
-// backend is what the API server asks.
-func (d *instance) backend() server.Backend {
-	return server.Backend{
-		State:   d.loop.State,
-		View:    d.loop.View,
-		Wait:    d.loop.Wait,
-		Propose: d.propose,
-		CIB: func(ctx context.Context, linear bool) ([]byte, error) {
-			s, err := d.loop.readState(ctx, linear)
-			if err != nil {
-				return nil, err
-			}
-			return cibxml.Write(status.CIB(s, d.leaderName(s)), cibxml.Options{}), nil
-		},
-		Local: d.local,
-		Token: d.issueToken,
-		Stop: func(ctx context.Context, actor string) error {
-			d.copies.last(ctx, "stop", addWho(map[string]any{"actor": actor, "name": d.name}, server.Caller(ctx)))
-			d.loop.post(func() { d.loop.n.Leave(d.loop.now(), time.Now()) })
-			select {
-			case <-d.loop.quit:
-				return nil
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		},
-		Recover: d.recover,
-		Alert: func(ctx context.Context, r api.AlertRequest) (api.AlertReply, error) {
-			s, err := d.loop.State(ctx, false)
-			if err != nil {
-				return api.AlertReply{}, err
-			}
-			return d.alerts.test(ctx, s, r.ID)
-		},
-		Run: d.manualOps.run,
-		Figures: func() api.Figures {
-			return api.Figures{Timings: d.timings.list(), Queues: map[string]int{"alerts": d.alerts.late(), "decisions": d.decisions.late(), "inputs": len(d.loop.in)}}
-		},
-		Init:         func(context.Context, api.InitRequest) error { return alreadyMember(d.name) },
-		Join:         func(context.Context, api.JoinRequest) error { return alreadyMember(d.name) },
-		Metadata:     directory{d.client}.metadata,
-		Agents:       directory{d.client}.list,
-		Decisions:    func(_ context.Context, most int) ([]api.Decision, error) { return d.decisions.newest(most), nil },
-		Audits:       d.past.audits,
-		Secrets:      d.past.secrets,
-		Builds:       d.past.builds,
-		Dump:         d.past.dump,
-		Drill:        d.past.drill,
-		AllDecisions: func(ctx context.Context, most int) ([]api.Decision, error) { return d.past.decisions(ctx, most), nil },
-		Events:       d.events.next,
-		Clients:      func() []api.Client { return d.exchange.clients() },
-		SignOn:       func(c api.Client, index uint64) (<-chan api.Message, func()) { return d.exchange.open(c, index) },
-		Send: func(ctx context.Context, o *api.Send, user string, propose func(*command.Message) (uint64, error)) (*api.Delivery, error) {
-			return d.exchange.Send(ctx, o, user, propose)
-		},
-		Input:     d.past.input,
-		Certify:   d.certify,
-		Trace:     d.traces,
-		Records:   d.client.Lines,
-		Latencies: d.past.latencies,
-	}
 }
 
 // commit has a client's entry applied, and records who changed what.

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/daemon/messages"
 	"github.com/quorate/quorate/membership"
 )
 
-// exchangeMembers are the other members, those that are online and the names of those that are not.
-func (d *instance) exchangeMembers() (online []exchangeMember, down []string) {
+// busMembers are the other members, those that are online and the names of those that are not.
+func (d *instance) busMembers() (online []messages.Member, down []string) {
 	s, err := d.loop.State(context.Background(), false)
 	if err != nil {
 		return nil, nil
@@ -22,7 +23,7 @@ func (d *instance) exchangeMembers() (online []exchangeMember, down []string) {
 		switch m := &s.Members[i]; {
 		case m.Removed || m.Name == d.name:
 		case m.Online:
-			online = append(online, exchangeMember{membership.NodeID(m.NodeID), m.Name})
+			online = append(online, messages.Member{ID: membership.NodeID(m.NodeID), Name: m.Name})
 		default:
 			down = append(down, m.Name)
 		}
@@ -43,8 +44,8 @@ type links struct {
 func (l *links) Run(ctx context.Context) {
 	for {
 		var round <-chan time.Time
-		signed := l.d.exchange.signed
-		if len(l.d.exchange.own()) > 0 { // an idle node is not woken
+		signed := l.d.bus.SignedOn()
+		if len(l.d.bus.Own()) > 0 { // an idle node is not woken
 			round, signed = time.After(linksTime), nil
 		} else {
 			l.look() // which forgets
@@ -64,7 +65,7 @@ func (l *links) Run(ctx context.Context) {
 func (l *links) look() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.d.exchange.own()) == 0 {
+	if len(l.d.bus.Own()) == 0 {
 		l.before = nil
 		return
 	}

@@ -140,6 +140,22 @@ func (l *loop) post(f func()) bool {
 	}
 }
 
+// errLoopEnded is the cause with which the contexts of whileRunning end when the loop does.
+var errLoopEnded = errors.New("the daemon ends")
+
+// whileRunning returns a context that also ends with the loop.
+func (l *loop) whileRunning(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		select {
+		case <-l.quit:
+			cancel(errLoopEnded)
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
 // Run works until ctx ends, the node has left, or storage fails.
 func (l *loop) Run(ctx context.Context) (err error) {
 	defer close(l.quit)

@@ -9,13 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/executor"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/daemon/peer"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/policy"
@@ -35,8 +34,8 @@ const (
 	handConfirm = 5 * time.Second
 	// handMargin is what another node may take beyond the rest for its messages.
 	handMargin = 10 * time.Second
-	// maxHands bounds the operations that are run for other nodes at a time: administrators type them, or one script does.
-	maxHands = 32 // one more is not answered, and so not run
+	// maxManualOps bounds the operations that are run for other nodes at a time: administrators type them, or one script does.
+	maxManualOps = 32 // one more is not answered, and so not run
 )
 
 // manualOps runs operations of resources that administrators ask for, here and, over the streams, on other nodes. Whether one may be
@@ -47,35 +46,19 @@ const (
 //
 // Its methods may be called by several goroutines.
 type manualOps struct {
-	d *instance
-	// send sends a message to a member; it may wait for room until ctx ends. spawn runs what answers one.
-	send  func(ctx context.Context, to membership.NodeID, m *handNotice) error
-	spawn func(func())
+	d      *instance
+	peers  *peer.Endpoint
+	served peer.Limit
 
-	mu     sync.Mutex // guards what follows
-	runs   map[string]chan agents.Result
-	asked  map[uint64]question
-	number uint64                   // of the last question
-	served map[served]chan struct{} // closed when the question was confirmed
+	mu   sync.Mutex // guards runs
+	runs map[string]chan agents.Result
 }
 
-// served is a question that another node asked.
-type served struct {
-	from   membership.NodeID
-	number uint64
-}
-
-// question is one that another node was asked.
-type question struct {
-	to     membership.NodeID
-	answer chan handNotice // has room for all answers
-}
-
-// handNotice asks a member for an operation by hand (noticeRun), or answers (noticeRan). The member asks back whether that is
+// manualNotice asks a member for an operation by hand (peer.KindRun), or answers (peer.KindRan). The member asks back whether that is
 // still wanted (Confirm), hears that it is (Confirm), tells that the operation has begun, then what came of it. It goes over a
 // stream, so the sender is known.
-type handNotice struct {
-	Kind    noticeKind      `cbor:"1,keyasint"`
+type manualNotice struct {
+	Kind    peer.Kind       `cbor:"1,keyasint"`
 	Number  uint64          `cbor:"2,keyasint"` // of the question, chosen by who asks
 	Actor   string          `cbor:"3,keyasint,omitempty"`
 	Request *api.RunRequest `cbor:"4,keyasint,omitempty"`
@@ -85,9 +68,10 @@ type handNotice struct {
 	Confirm bool            `cbor:"8,keyasint,omitempty"`
 }
 
-func newManualOps(d *instance) *manualOps {
-	// Answers to questions of an earlier process must find none of this one.
-	return &manualOps{d: d, send: d.net.hand, spawn: d.net.group.Go, runs: map[string]chan agents.Result{}, asked: map[uint64]question{}, served: map[served]chan struct{}{}, number: uint64(d.loop.incarnation)}
+func newManualOps(d *instance, peers *peer.Endpoint) *manualOps {
+	h := &manualOps{d: d, peers: peers, served: peer.NewLimit(maxManualOps), runs: map[string]chan agents.Result{}}
+	peer.Handle(peers, transport.MaxClient, h.take, peer.KindRun, peer.KindRan)
+	return h
 }
 
 // run runs an operation on the node that the request names, and returns when it has ended. When ctx ends before the operation has
@@ -272,53 +256,43 @@ func (h *manualOps) finished(r agents.Result) {
 	}
 }
 
-// there has another member run an operation.
+// there has another member run an operation. The request is never sent twice.
 func (h *manualOps) there(ctx context.Context, to membership.NodeID, r api.RunRequest, actor string) (api.RunReply, error) {
-	q := question{to: to, answer: make(chan handNotice, 4)}
-	h.mu.Lock()
-	h.number++
-	number := h.number
-	h.asked[number] = q
-	h.mu.Unlock()
-	defer func() {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		delete(h.asked, number)
-	}()
-	if err := h.send(ctx, to, &handNotice{Kind: noticeRun, Number: number, Actor: actor, Request: &r}); err != nil {
+	ctx, cancel := h.d.loop.whileRunning(ctx)
+	defer cancel()
+	number := h.peers.NextNumber()
+	call := peer.Open[*manualNotice](h.peers, peer.ID{Peer: to, Kind: peer.KindRan, Number: number})
+	defer call.Close()
+	if err := h.send(ctx, to, &manualNotice{Kind: peer.KindRun, Number: number, Actor: actor, Request: &r}); err != nil {
 		return api.RunReply{}, unreached(r.Node, err)
 	}
 	confirmed := false
-	late := time.NewTimer(handMargin)
-	defer late.Stop()
+	timeout := handMargin
 	for {
-		select {
-		case a := <-q.answer:
-			switch {
-			case a.Error != nil:
-				return api.RunReply{}, &server.StateError{Message: a.Error.Message, Hint: a.Error.Hint}
-			case a.Reply != nil:
-				return *a.Reply, nil
-			case a.Confirm && confirmed:
-				continue
-			case a.Confirm:
-				if err := h.send(ctx, to, &handNotice{Kind: noticeRun, Number: number, Confirm: true}); err != nil {
-					return api.RunReply{}, unreached(r.Node, err)
-				}
-				confirmed = true
-				late.Reset(handConfirm + handBegin + handMargin)
-				continue
-			}
-			late.Reset(min(max(a.Begun, 0), agents.MaxTimeout) + executor.RunnerMargin + handMargin)
-		case <-late.C:
-			if !confirmed {
-				return api.RunReply{}, unreached(r.Node, errors.New("it gave no answer in time"))
-			}
+		a, err := call.Next(ctx, timeout)
+		switch {
+		case errors.Is(err, peer.ErrTimeout) && !confirmed:
+			return api.RunReply{}, unreached(r.Node, err)
+		case errors.Is(err, peer.ErrTimeout):
 			return api.RunReply{}, unknownEnd(r.Node, "gave no answer in time")
-		case <-ctx.Done():
-			return api.RunReply{}, ctx.Err()
-		case <-h.d.loop.quit:
+		case errors.Is(err, peer.ErrDisconnected):
+			return api.RunReply{}, unknownEnd("the node", "was lost")
+		case err != nil && errors.Is(context.Cause(ctx), errLoopEnded):
 			return api.RunReply{}, unknownEnd(r.Node, "cannot be heard, since this node's daemon ends")
+		case err != nil:
+			return api.RunReply{}, err
+		case a.Error != nil:
+			return api.RunReply{}, &server.StateError{Message: a.Error.Message, Hint: a.Error.Hint}
+		case a.Reply != nil:
+			return *a.Reply, nil
+		case !a.Confirm:
+			timeout = min(max(a.Begun, 0), agents.MaxTimeout) + executor.RunnerMargin + handMargin
+		case !confirmed:
+			if err := h.send(ctx, to, &manualNotice{Kind: peer.KindRun, Number: number, Confirm: true}); err != nil {
+				return api.RunReply{}, unreached(r.Node, err)
+			}
+			confirmed = true
+			timeout = handConfirm + handBegin + handMargin
 		}
 	}
 }
@@ -331,86 +305,50 @@ func unknownEnd(name, why string) error {
 	return &server.StateError{Message: fmt.Sprintf("%s %s: whether the operation was run is not known", name, why), Hint: "look at \"crm audit\" on that node, then \"crm resource refresh\""}
 }
 
-// hand sends a message about an operation by hand.
-func (n *network) hand(ctx context.Context, to membership.NodeID, m *handNotice) error {
-	data, err := cbor.Marshal(m)
-	if err != nil {
-		return err
-	}
+// send sends a message about a manual operation.
+func (h *manualOps) send(ctx context.Context, to membership.NodeID, m *manualNotice) error {
 	ctx, cancel := context.WithTimeout(ctx, handMargin)
 	defer cancel()
-	return n.stream.SendWait(ctx, to, transport.ClassClient, data)
+	return h.peers.Send(ctx, to, m)
 }
 
 // take handles a message that came from a member. ctx is that of the network.
-func (h *manualOps) take(ctx context.Context, from membership.NodeID, payload []byte) {
-	var m handNotice
-	if err := cbor.Unmarshal(payload, &m); err != nil {
-		h.d.log.Warn("malformed message about an operation by hand", "peer", int(from), "error", err)
-		return
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if m.Kind == noticeRan {
-		if q, ok := h.asked[m.Number]; ok && q.to == from {
-			select {
-			case q.answer <- m:
-			default: // more answers than there can be
-			}
-		}
-		return
-	}
-	key := served{from, m.Number}
-	wanted, known := h.served[key]
-	if m.Confirm {
-		select {
-		case <-wanted: // it is confirmed already; where it is not known, nil blocks
-		default:
-			if known {
-				close(wanted)
-			}
-		}
-		return
-	}
-	if known {
+func (h *manualOps) take(ctx context.Context, from membership.NodeID, m *manualNotice) {
+	id := peer.ID{Peer: from, Kind: m.Kind, Number: m.Number}
+	if m.Kind == peer.KindRan || m.Confirm {
+		h.peers.Deliver(id, m)
 		return
 	}
 	if m.Request == nil {
 		h.d.log.Warn("malformed message about an operation by hand", "peer", int(from), "error", "no request")
 		return
 	}
-	if len(h.served) >= maxHands {
+	err := h.peers.Serve(id, h.served, func() { h.serve(ctx, from, m) })
+	if errors.Is(err, peer.ErrBusy) {
 		h.d.log.Warn("too many operations by hand for other nodes: one is not run", "peer", int(from), "resource", short(m.Request.Resource))
-		return
 	}
-	wanted = make(chan struct{})
-	h.served[key] = wanted
-	h.spawn(func() { h.serve(ctx, from, &m, wanted) })
 }
 
-// serve runs an operation for another member, once wanted is closed, and answers.
-func (h *manualOps) serve(ctx context.Context, from membership.NodeID, m *handNotice, wanted <-chan struct{}) {
-	answer := func(a handNotice) {
-		a.Kind, a.Number = noticeRan, m.Number
+// serve runs an operation for another member, once that has confirmed it, and answers.
+func (h *manualOps) serve(ctx context.Context, from membership.NodeID, m *manualNotice) {
+	answer := func(a manualNotice) {
+		a.Kind, a.Number = peer.KindRan, m.Number
 		if err := h.send(ctx, from, &a); err != nil {
 			h.d.log.Warn("answer about an operation by hand", "peer", int(from), "resource", short(m.Request.Resource), "error", err)
 		}
 	}
-	defer func() {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		delete(h.served, served{from, m.Number})
-	}()
+	confirmation := peer.Open[*manualNotice](h.peers, peer.ID{Peer: from, Kind: peer.KindRun, Number: m.Number})
+	defer confirmation.Close()
 	asked := time.Now()
-	answer(handNotice{Confirm: true})
+	answer(manualNotice{Confirm: true})
 	reply, err := api.RunReply{}, error(nil)
 	switch {
-	case !within(ctx, wanted, asked):
+	case !confirmedInTime(ctx, confirmation, asked):
 		err = errors.New("that the operation is still wanted was not confirmed in time; it was not run")
 	case len(m.Request.Edited) > api.MaxEdited:
 		err = errors.New("the edited configuration is too large")
 	default:
-		reply, err = h.here(ctx, *m.Request, short(m.Actor)+" on "+h.peerName(ctx, from), func(timeout time.Duration) { answer(handNotice{Begun: max(timeout, 1)}) })
+		reply, err = h.here(ctx, *m.Request, short(m.Actor)+" on "+h.peerName(ctx, from), func(timeout time.Duration) { answer(manualNotice{Begun: max(timeout, 1)}) })
 	}
 	if err != nil {
 		a := &api.Error{Code: api.CodeState, Message: err.Error()}
@@ -418,24 +356,16 @@ func (h *manualOps) serve(ctx context.Context, from membership.NodeID, m *handNo
 		if errors.As(err, &state) {
 			a.Hint = state.Hint
 		}
-		answer(handNotice{Error: a})
+		answer(manualNotice{Error: a})
 		return
 	}
-	answer(handNotice{Reply: &reply})
+	answer(manualNotice{Reply: &reply})
 }
 
-// within waits until done is closed, and reports whether that was in time.
-func within(ctx context.Context, done <-chan struct{}, since time.Time) bool {
-	late := time.NewTimer(handConfirm)
-	defer late.Stop()
-	select {
-	case <-done:
-	case <-late.C:
-		return false
-	case <-ctx.Done():
-		return false
-	}
-	return time.Since(since) <= handConfirm // the process may have stood still
+// confirmedInTime waits for the confirmation that was asked for at a time, and reports whether it came soon enough.
+func confirmedInTime(ctx context.Context, confirmation *peer.Call[*manualNotice], asked time.Time) bool {
+	_, err := confirmation.Next(ctx, handConfirm)
+	return err == nil && time.Since(asked) <= handConfirm // the process may have been stopped meanwhile
 }
 
 // peerName is the name of a member, for records.
@@ -446,21 +376,4 @@ func (h *manualOps) peerName(ctx context.Context, id membership.NodeID) string {
 		}
 	}
 	return fmt.Sprintf("node %d", id)
-}
-
-// lost tells that no stream to a member is up any more. What it was asked may run there all the same.
-func (h *manualOps) lost(peer membership.NodeID) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for number, q := range h.asked {
-		if q.to != peer {
-			continue
-		}
-		e := unknownEnd("the node", "was lost").(*server.StateError)
-		select {
-		case q.answer <- handNotice{Error: &api.Error{Code: api.CodeUnknown, Message: e.Message, Hint: e.Hint}}:
-			delete(h.asked, number)
-		default:
-		}
-	}
 }

@@ -14,10 +14,11 @@ import (
 	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/daemon/peer"
+	"github.com/quorate/quorate/crm/daemon/peer/peertest"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
@@ -267,54 +268,29 @@ func TestLive_HandsEdited(t *testing.T) {
 	c.refused(api.RunRequest{Resource: "managed", Operation: "start", Edited: managed}, "managed by the cluster")
 }
 
-func TestKindOf(t *testing.T) {
-	t.Parallel()
-	encode := func(v any) []byte {
-		data, err := cbor.Marshal(v)
-		must(t, err)
-		return data
-	}
-	for _, test := range []struct {
-		name string
-		data []byte
-		want noticeKind
-	}{
-		{"question", encode(handNotice{Kind: noticeRun}), noticeRun},
-		{"answer", encode(handNotice{Kind: noticeRan, Reply: &api.RunReply{}}), noticeRan},
-		{"clock", encode(notice{Kind: noticeClock}), noticeClock},
-		{"a large number", encode(notice{Kind: 99}), 99},
-		{"nothing", nil, 0},
-		{"text", []byte("hello"), 0},
-		{"other type", encode([]string{"run"}), 0},
-	} {
-		if got := kindOf(test.data); got != test.want {
-			t.Errorf("kindOf(%s) = %v, want %v", test.name, got, test.want)
-		}
-	}
-}
-
 // newTestHands is the part of a node that talks with member 2; what it sends goes to the channel. It has no loop, so nothing can
 // be run on it.
-func newTestHands() (*manualOps, chan handNotice) {
-	sent := make(chan handNotice, 64)
+func newTestHands() (*manualOps, chan manualNotice) {
+	sent := make(chan manualNotice, 64)
 	l := &loop{quit: make(chan struct{}), state: &command.State{Members: []command.Member{{Name: "alpha", NodeID: 1}, {Name: "beta", NodeID: 2}}}}
-	h := &manualOps{d: &instance{name: "alpha", log: hclog.NewNullLogger(), loop: l}, runs: map[string]chan agents.Result{}, asked: map[uint64]question{}, served: map[served]chan struct{}{},
-		spawn: func(f func()) { go f() },
-		send: func(_ context.Context, to membership.NodeID, m *handNotice) error {
-			if to != 2 {
-				return errors.New("no such peer")
-			}
-			sent <- *m
-			return nil
-		}}
+	peers := peertest.New(func(to membership.NodeID, payload []byte) error {
+		if to != 2 {
+			return errors.New("no such peer")
+		}
+		var m manualNotice
+		err := cbor.Unmarshal(payload, &m)
+		sent <- m
+		return err
+	})
+	h := newManualOps(&instance{name: "alpha", log: hclog.NewNullLogger(), loop: l}, peers)
 	return h, sent
 }
 
-func (h *manualOps) hear(t *testing.T, from membership.NodeID, m handNotice) {
+func (h *manualOps) hear(t *testing.T, from membership.NodeID, m manualNotice) {
 	t.Helper()
 	data, err := cbor.Marshal(m)
 	must(t, err)
-	h.take(t.Context(), from, data)
+	h.peers.Receive(t.Context(), from, data)
 }
 
 // TestHands_Unconfirmed asks a node for an operation and does not confirm it, or too late: then it must not be run.
@@ -327,16 +303,20 @@ func TestHands_Unconfirmed(t *testing.T) {
 		{"not at all", func(*testing.T, *manualOps) {}},
 		{"too late", func(t *testing.T, h *manualOps) {
 			time.Sleep(handConfirm + time.Millisecond)
-			h.hear(t, 2, handNotice{Kind: noticeRun, Number: 9, Confirm: true})
+			h.hear(t, 2, manualNotice{Kind: peer.KindRun, Number: 9, Confirm: true})
 		}},
-		{"by another node", func(t *testing.T, h *manualOps) { h.hear(t, 3, handNotice{Kind: noticeRun, Number: 9, Confirm: true}) }},
-		{"another question", func(t *testing.T, h *manualOps) { h.hear(t, 2, handNotice{Kind: noticeRun, Number: 8, Confirm: true}) }},
+		{"by another node", func(t *testing.T, h *manualOps) {
+			h.hear(t, 3, manualNotice{Kind: peer.KindRun, Number: 9, Confirm: true})
+		}},
+		{"another question", func(t *testing.T, h *manualOps) {
+			h.hear(t, 2, manualNotice{Kind: peer.KindRun, Number: 8, Confirm: true})
+		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h, sent := newTestHands()
-				h.hear(t, 2, handNotice{Kind: noticeRun, Number: 9, Actor: "uid:0", Request: &api.RunRequest{Resource: "d", Operation: "start"}})
-				if a := <-sent; a.Kind != noticeRan || a.Number != 9 || !a.Confirm {
+				h.hear(t, 2, manualNotice{Kind: peer.KindRun, Number: 9, Actor: "uid:0", Request: &api.RunRequest{Resource: "d", Operation: "start"}})
+				if a := <-sent; a.Kind != peer.KindRan || a.Number != 9 || !a.Confirm {
 					t.Fatalf("first answer = %+v, want one that asks back", a)
 				}
 				test.confirm(t, h)
@@ -344,15 +324,16 @@ func TestHands_Unconfirmed(t *testing.T) {
 					t.Errorf("second answer = %+v, want that it was not run", a)
 				}
 				synctest.Wait()
-				if len(h.served) != 0 {
-					t.Errorf("%d questions are kept", len(h.served))
+				if h.peers.Pending() != 0 {
+					t.Errorf("%d questions are kept", h.peers.Pending())
 				}
 			})
 		})
 	}
-	closed := make(chan struct{})
-	close(closed)
-	if within(t.Context(), closed, time.Now().Add(-handConfirm-time.Second)) {
+	peers := peertest.New(nil)
+	confirmation := peer.Open[*manualNotice](peers, peer.ID{})
+	peers.Deliver(peer.ID{}, &manualNotice{Confirm: true})
+	if confirmedInTime(t.Context(), confirmation, time.Now().Add(-handConfirm-time.Second)) {
 		t.Error("a process that stood still took an old confirmation for a new one")
 	}
 }
@@ -361,24 +342,24 @@ func TestHands_BadMessages(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h, sent := newTestHands()
-		h.take(t.Context(), 2, []byte("nonsense"))
-		h.hear(t, 2, handNotice{Kind: noticeRun, Number: 1})                      // no request
-		h.hear(t, 2, handNotice{Kind: noticeRun, Number: 1, Confirm: true})       // of nothing
-		h.hear(t, 2, handNotice{Kind: noticeRan, Number: 1, Error: &api.Error{}}) // nobody asked
-		h.hear(t, 2, handNotice{Kind: noticeRan, Number: 1, Reply: &api.RunReply{}})
-		for i := range uint64(maxHands + 5) {
-			m := handNotice{Kind: noticeRun, Number: 100 + i, Request: &api.RunRequest{}}
+		h.peers.Receive(t.Context(), 2, []byte("nonsense"))
+		h.hear(t, 2, manualNotice{Kind: peer.KindRun, Number: 1})                      // no request
+		h.hear(t, 2, manualNotice{Kind: peer.KindRun, Number: 1, Confirm: true})       // of nothing
+		h.hear(t, 2, manualNotice{Kind: peer.KindRan, Number: 1, Error: &api.Error{}}) // nobody asked
+		h.hear(t, 2, manualNotice{Kind: peer.KindRan, Number: 1, Reply: &api.RunReply{}})
+		for i := range uint64(maxManualOps + 5) {
+			m := manualNotice{Kind: peer.KindRun, Number: 100 + i, Request: &api.RunRequest{}}
 			h.hear(t, 2, m)
 			h.hear(t, 2, m) // twice is once
 		}
 		synctest.Wait()
-		if len(sent) != maxHands {
-			t.Errorf("%d questions were answered, want %d", len(sent), maxHands)
+		if len(sent) != maxManualOps {
+			t.Errorf("%d questions were answered, want %d", len(sent), maxManualOps)
 		}
 		time.Sleep(2 * handConfirm)
 		synctest.Wait()
-		if len(sent) != 2*maxHands || len(h.served) != 0 {
-			t.Errorf("%d messages were sent and %d questions are kept, want %d and 0", len(sent), len(h.served), 2*maxHands)
+		if len(sent) != 2*maxManualOps || h.peers.Pending() != 0 {
+			t.Errorf("%d messages were sent and %d questions are kept, want %d and 0", len(sent), h.peers.Pending(), 2*maxManualOps)
 		}
 	})
 }
@@ -389,33 +370,33 @@ func TestHands_Ask(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		node string
-		peer func(t *testing.T, h *manualOps, number uint64, sent chan handNotice)
+		peer func(t *testing.T, h *manualOps, number uint64, sent chan manualNotice)
 		want string // in the error; "" = the reply
 	}{
 		{"no such node", "gamma", nil, `no member of the cluster is called "gamma"`},
-		{"silent", "beta", func(*testing.T, *manualOps, uint64, chan handNotice) {}, "it gave no answer in time; the operation was not run"},
-		{"refused", "beta", func(t *testing.T, h *manualOps, n uint64, _ chan handNotice) {
-			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Error: &api.Error{Message: "no"}})
+		{"silent", "beta", func(*testing.T, *manualOps, uint64, chan manualNotice) {}, "it gave no answer in time; the operation was not run"},
+		{"refused", "beta", func(t *testing.T, h *manualOps, n uint64, _ chan manualNotice) {
+			h.hear(t, 2, manualNotice{Kind: peer.KindRan, Number: n, Error: &api.Error{Message: "no"}})
 		}, "no"},
-		{"silent after it was confirmed", "beta", func(t *testing.T, h *manualOps, n uint64, sent chan handNotice) {
-			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Confirm: true})
+		{"silent after it was confirmed", "beta", func(t *testing.T, h *manualOps, n uint64, sent chan manualNotice) {
+			h.hear(t, 2, manualNotice{Kind: peer.KindRan, Number: n, Confirm: true})
 			<-sent
 		}, "whether the operation was run is not known"},
-		{"lost", "beta", func(t *testing.T, h *manualOps, n uint64, sent chan handNotice) {
-			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Confirm: true})
+		{"lost", "beta", func(t *testing.T, h *manualOps, n uint64, sent chan manualNotice) {
+			h.hear(t, 2, manualNotice{Kind: peer.KindRan, Number: n, Confirm: true})
 			<-sent
-			h.lost(3)
-			h.lost(2)
+			h.peers.Disconnected(3)
+			h.peers.Disconnected(2)
 		}, "was lost"},
-		{"done", "BETA", func(t *testing.T, h *manualOps, n uint64, sent chan handNotice) {
-			h.hear(t, 3, handNotice{Kind: noticeRan, Number: n, Error: &api.Error{Message: "I was not asked"}})
-			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Confirm: true})
-			if m := <-sent; m.Kind != noticeRun || m.Number != n || !m.Confirm {
+		{"done", "BETA", func(t *testing.T, h *manualOps, n uint64, sent chan manualNotice) {
+			h.hear(t, 3, manualNotice{Kind: peer.KindRan, Number: n, Error: &api.Error{Message: "I was not asked"}})
+			h.hear(t, 2, manualNotice{Kind: peer.KindRan, Number: n, Confirm: true})
+			if m := <-sent; m.Kind != peer.KindRun || m.Number != n || !m.Confirm {
 				t.Errorf("sent %+v, want a confirmation", m)
 			}
-			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Begun: time.Hour})
+			h.hear(t, 2, manualNotice{Kind: peer.KindRan, Number: n, Begun: time.Hour})
 			time.Sleep(time.Hour)
-			h.hear(t, 2, handNotice{Kind: noticeRan, Number: n, Reply: &api.RunReply{Node: "beta", RC: 7}})
+			h.hear(t, 2, manualNotice{Kind: peer.KindRan, Number: n, Reply: &api.RunReply{Node: "beta", RC: 7}})
 		}, ""},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -431,8 +412,8 @@ func TestHands_Ask(t *testing.T) {
 				if test.want == "" && (err != nil || r.RC != 7) || test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {
 					t.Errorf("run() = %+v, %v, want %q", r, err, test.want)
 				}
-				if len(h.asked) != 0 {
-					t.Errorf("%d questions are kept", len(h.asked))
+				if h.peers.Pending() != 0 {
+					t.Errorf("%d questions are kept", h.peers.Pending())
 				}
 			})
 		})

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -24,6 +23,8 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/daemon/authority"
+	"github.com/quorate/quorate/crm/daemon/peer"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
@@ -89,7 +90,7 @@ func newNetwork(d *instance, known layout) (*network, error) {
 	n := &network{d: d, ids: map[membership.RaftID]membership.NodeID{}, raft: map[membership.NodeID]membership.RaftID{},
 		seen: map[membership.NodeID]membership.Incarnation{}, judged: map[membership.NodeID]membership.Incarnation{}, alarms: map[membership.NodeID][]string{}, up: map[membership.NodeID]bool{}, gone: map[membership.NodeID]bool{}, refused: map[netip.Addr]refused{}, sockets: map[membership.LinkID]openSocket{}}
 	var err error
-	if n.shown, err = credentials(d.id); err != nil {
+	if n.shown, err = authority.Credentials(d.id); err != nil {
 		return nil, err
 	}
 	if n.hub, err = datagram.NewHub(datagram.HubConfig{Local: d.id.ID, Now: d.loop.now, Receive: n.receive}); err != nil {
@@ -159,19 +160,6 @@ func layoutOf(s *command.State) layout {
 		l.members = append(l.members, k)
 	}
 	return l
-}
-
-// credentials are what this node shows on streams. The server's chain ends with the CA, which joiners pin.
-func credentials(id *keyring.Node) (stream.Credentials, error) {
-	own, across, err := id.Signers()
-	if err != nil {
-		return stream.Credentials{}, err
-	}
-	// Who was off while the CA was replaced knows the old one, which has signed the new one.
-	return stream.Credentials{
-		Server: tls.Certificate{Certificate: append(append([][]byte{id.Server}, across...), own), PrivateKey: id.Key},
-		Client: tls.Certificate{Certificate: append([][]byte{id.Client}, across...), PrivateKey: id.Key},
-	}, nil
 }
 
 // knownPeers reads what a joining node was told; it counts until the node has the document.
@@ -381,7 +369,7 @@ func (n *network) event(e stream.Event) {
 		n.accepted(e.Node)
 		n.mu.Unlock()
 		if fresh {
-			d.authority.met(e.Node)
+			d.authority.Met(e.Node)
 		}
 		d.wakeRounds()
 		if err := n.hub.Install(e.Node, datagram.Chain{Secret: e.DatagramSecret, Seq: e.Hello.Seq, Fresh: fresh}); err != nil {
@@ -411,7 +399,7 @@ func (n *network) event(e stream.Event) {
 			delete(n.up, e.Node)
 			delete(n.alarms, e.Node)
 			n.mu.Unlock()
-			d.manualOps.lost(e.Node)
+			d.peers.Disconnected(e.Node)
 		}
 		d.log.Debug("stream is down", "peer", int(e.Node), "link", int(e.Link), "error", e.Err)
 		d.loop.post(func() {
@@ -424,19 +412,8 @@ func (n *network) event(e stream.Event) {
 		})
 	case stream.Message:
 		if e.Class == transport.ClassClient {
-			d.trace.came(e.Node, "notice", len(e.Payload), func() string { return describeNotice(e.Payload) })
-			switch kindOf(e.Payload) {
-			case noticeRun, noticeRan:
-				d.manualOps.take(n.ctx, e.Node, e.Payload)
-			case noticeDeferred:
-				d.deferred.take(e.Payload, time.Now())
-			case noticeMessage, noticeTaken, noticeClients:
-				d.exchange.take(e.Node, e.Payload)
-			case noticePast:
-				d.past.take(n.ctx, e.Node, e.Payload)
-			default:
-				d.authority.take(e.Node, e.Payload, time.Now())
-			}
+			d.trace.came(e.Node, "notice", len(e.Payload), func() string { return peer.KindOf(e.Payload).String() })
+			d.peers.Receive(n.ctx, e.Node, e.Payload)
 			return
 		}
 		d.trace.came(e.Node, "raft", len(e.Payload), func() string { return describeRaft(e.Payload) })
@@ -661,18 +638,9 @@ func (n *network) Snapshot(ctx context.Context, m replica.SnapshotMessage, done 
 	})
 }
 
-// notice sends a notice to a member.
-func (n *network) notice(to membership.NodeID, m *notice) error {
-	data, err := cbor.Marshal(m)
-	if err != nil {
-		return err
-	}
-	return n.stream.Send(to, transport.ClassClient, data)
-}
-
 // show makes new connections show the node's new certificates.
 func (n *network) show(id *keyring.Node) {
-	shown, err := credentials(id)
+	shown, err := authority.Credentials(id)
 	if err != nil {
 		n.d.log.Error("show new certificates", "error", err)
 		return
@@ -776,7 +744,7 @@ func (n *network) take(l layout, s *command.State) {
 
 // describe fills in the addresses of links for status output.
 func (n *network) describe(out *api.Local) {
-	clocks := n.d.authority.clocks() // before the lock: the authority calls show while it holds its own
+	clocks := n.d.authority.Clocks() // before the lock: the authority calls show while it holds its own
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, addr := range slices.SortedFunc(maps.Keys(n.refused), netip.Addr.Compare) {

@@ -14,6 +14,9 @@ import (
 	"github.com/quorate/quorate/transport/stream"
 )
 
+// begin is a time from which tests count.
+var begin = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
 func TestRefusal(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

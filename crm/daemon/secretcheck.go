@@ -9,14 +9,15 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/daemon/peer"
 )
 
 // checksAtOnce leaves half of the runner's places for questions to fencing and changes.
 const checksAtOnce = 4
 
 // secretsHere tries each reference of the configuration on this node. Nobody can have it try any other.
-func (p *past) secretsHere(ctx context.Context) []api.SecretCheck {
-	ctx, cancel := context.WithTimeout(ctx, pastAudit-pastTime)
+func (p *peerRequests) secretsHere(ctx context.Context) []api.SecretCheck {
+	ctx, cancel := context.WithTimeout(ctx, slowTimeout-requestTimeout)
 	defer cancel()
 	s, err := p.d.loop.State(ctx, true)
 	if err != nil {
@@ -44,14 +45,14 @@ func (p *past) secretsHere(ctx context.Context) []api.SecretCheck {
 }
 
 // secrets is secretsHere for all members that answer.
-func (p *past) secrets(ctx context.Context) ([]api.SecretCheck, error) {
+func (p *peerRequests) secrets(ctx context.Context) ([]api.SecretCheck, error) {
 	here := make(chan []api.SecretCheck, 1)
 	go func() { here <- p.secretsHere(ctx) }()
-	answers := p.ask(ctx, pastNotice{Secrets: true})
+	answers := p.askAll(ctx, peerRequest{Secrets: true})
 	out := append([]api.SecretCheck{}, <-here...)
 	for _, data := range answers {
 		var list []api.SecretCheck
-		if err := unpack(data, &list); err != nil {
+		if err := peer.Unpack(data, &list); err != nil {
 			return nil, err
 		}
 		out = append(out, list...)

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
@@ -84,24 +83,6 @@ func (t *trace) came(from membership.NodeID, kind string, size int, describe fun
 			t.dropped++
 		}
 	}
-}
-
-// noticeNames has the kinds of notices in words.
-var noticeNames = map[noticeKind]string{noticeClock: "clock", noticeAuthority: "CA key for a voter", noticeHave: "has the CA key", noticeRenew: "asks for certificates", noticeCertificates: "certificates",
-	noticeRun: "operation by hand", noticeRan: "result of an operation by hand", noticeDeferred: "what the leader does not begin yet", noticeMessage: "messages for clients", noticeTaken: "messages were taken",
-	noticeClients: "clients", noticePast: "question or answer about decisions, links"}
-
-func describeNotice(payload []byte) string {
-	var n struct {
-		Kind noticeKind `cbor:"1,keyasint"`
-	}
-	if err := cbor.Unmarshal(payload, &n); err != nil {
-		return err.Error()
-	}
-	if text, ok := noticeNames[n.Kind]; ok {
-		return text
-	}
-	return fmt.Sprintf("notice of kind %d", n.Kind)
 }
 
 func describeRaft(payload []byte) string {

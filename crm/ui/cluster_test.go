@@ -92,29 +92,7 @@ func newCluster(t *testing.T, statements string) *cluster {
 }
 
 func (c *cluster) serve() {
-	s, err := server.New(server.Config{Policy: &acl.Policy{Admins: []uint32{uint32(os.Getuid())}}, Backend: server.Backend{
-		State:   func(context.Context, bool) (*command.State, error) { return c.now(), nil },
-		Propose: c.propose,
-		Node:    func() string { return "a" },
-		Local: func() api.Local {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			l := c.local
-			l.Applied = c.state.Index
-			return l
-		},
-		Metadata: func(_ context.Context, agent string) ([]byte, error) {
-			if agent != "ocf:test:Dummy" && agent != "stonith:fence_test" {
-				return nil, &server.NotFoundError{Message: "no agent " + agent}
-			}
-			return []byte(testAgent), nil
-		},
-		Agents: func(context.Context, string) ([]string, error) {
-			return []string{"ocf:test:Dummy", "stonith:fence_test"}, nil
-		},
-		Figures:      func() api.Figures { return api.Figures{} },
-		AllDecisions: func(context.Context, int) ([]api.Decision, error) { return nil, nil },
-	}})
+	s, err := server.New(server.Config{Policy: &acl.Policy{Admins: []uint32{uint32(os.Getuid())}}, Backend: fakeBackend{cluster: c}})
 	if err != nil {
 		c.t.Fatal(err)
 	}

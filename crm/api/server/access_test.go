@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"
@@ -29,11 +27,12 @@ const accessDoc = `<cib><configuration><crm_config/><nodes/><resources>
 
 // fixture is a server in front of a real state. Requests come with the identity that the kernel would give.
 type fixture struct {
-	t      *testing.T
-	s      *Server
-	state  *command.State
-	denied []string
-	until  int // the client goes with the so manieth part of an answer; 0 = it stays
+	t       *testing.T
+	s       *Server
+	backend *fakeBackend
+	state   *command.State
+	denied  []string
+	until   int // the client goes with the so manieth part of an answer; 0 = it stays
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -50,61 +49,10 @@ func newFixture(t *testing.T) *fixture {
 	if _, out := f.apply(&command.Entry{Kind: command.KindAccessAdd, AccessAdd: &command.Access{ID: "4f", Name: "ann", Key: []byte("key"), Expires: 1 << 33}}); out.Err != nil {
 		t.Fatal(out.Err)
 	}
+	f.backend = newFakeBackend(f)
 	f.s, err = New(Config{Policy: &acl.Policy{Admins: []uint32{0}}, Denied: func(what *acl.DeniedError, endpoint string) {
 		f.denied = append(f.denied, what.Identity.User+" "+string(what.Verb)+" "+endpoint)
-	}, Backend: Backend{
-		State: func(context.Context, bool) (*command.State, error) { return f.state, nil },
-		Wait:  func(context.Context, uint64) (*command.State, error) { return f.state, nil },
-		CIB: func(context.Context, bool) ([]byte, error) {
-			return cibxml.Write(f.state.Document, cibxml.Options{}), nil
-		},
-		Propose: func(_ context.Context, e *command.Entry) (uint64, command.Outcome, error) {
-			index, out := f.apply(e)
-			return index, out, nil
-		},
-		Local: func() api.Local { return api.Local{} },
-		Token: func(context.Context, api.TokenRequest, string) (api.TokenReply, error) { return api.TokenReply{}, nil },
-		Stop:  func(context.Context, string) error { return nil },
-		Recover: func(context.Context, api.RecoverRequest, string) (api.RecoverReply, error) {
-			return api.RecoverReply{}, nil
-		},
-		Run:   func(context.Context, api.RunRequest, string) (api.RunReply, error) { return api.RunReply{}, nil },
-		Alert: func(context.Context, api.AlertRequest) (api.AlertReply, error) { return api.AlertReply{}, nil },
-		Init:  func(context.Context, api.InitRequest) error { return nil },
-		Join:  func(context.Context, api.JoinRequest) error { return nil },
-		Metadata: func(_ context.Context, agent string) ([]byte, error) {
-			if agent != "ocf:heartbeat:Dummy" {
-				return nil, nil
-			}
-			return []byte(`<resource-agent name="Dummy"><parameters><parameter name="state"/></parameters></resource-agent>`), nil
-		},
-		Agents:    func(context.Context, string) ([]string, error) { return nil, nil },
-		Decisions: func(context.Context, int) ([]api.Decision, error) { return nil, nil },
-		Figures:   func() api.Figures { return api.Figures{} },
-		Audits:    func(context.Context, audit.Query) ([]audit.Answer, error) { return nil, nil },
-		Dump:      func(context.Context, api.DumpRequest, string) (api.DumpReply, error) { return api.DumpReply{}, nil },
-		Secrets:   func(context.Context) ([]api.SecretCheck, error) { return nil, nil },
-		Builds:    func(context.Context) ([]api.Build, error) { return nil, nil },
-		Drill:     func(context.Context, api.DrillRequest, string) (api.DrillReply, error) { return api.DrillReply{}, nil },
-		SignOn:    func(api.Client, uint64) (<-chan api.Message, func()) { return nil, func() {} },
-		Clients:   func() []api.Client { return nil },
-		Events: func(context.Context, Cursor) ([]EncodedEvent, Cursor, error) {
-			return nil, Cursor{}, fmt.Errorf("the test ends the stream")
-		},
-		Input: func(context.Context, string) (*api.DecisionInput, error) { return &api.DecisionInput{}, nil },
-		Trace: func(context.Context, string) (<-chan api.Traced, func(), error) {
-			ended := make(chan api.Traced)
-			close(ended)
-			return ended, func() {}, nil
-		},
-		Records: func(context.Context, uint64) ([]byte, error) { return nil, nil },
-		Latencies: func(context.Context) []api.LinkState {
-			return []api.LinkState{{From: "n1", To: "n2", Link: "lan", Loss: 0.2, State: "degraded"}}
-		},
-		Certify: func(r api.CertificateRequest) (string, command.Access, error) {
-			return "pem", command.Access{ID: "id-of-" + r.Name, Name: r.Name, Key: []byte("key"), Expires: 1 << 33}, nil
-		},
-	}})
+	}, Backend: f.backend})
 	if err != nil {
 		t.Fatal(err)
 	}

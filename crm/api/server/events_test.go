@@ -18,7 +18,7 @@ func TestEvents_NoneTwice(t *testing.T) {
 	all := append(EncodeEvents([]api.Event{{Index: 7, Kind: api.EventNode, Text: "a"}, {Index: 7, Kind: api.EventOperation, Text: "b"}, {Index: 7, Kind: api.EventNode, Text: "c"}}),
 		EncodeEvents([]api.Event{{Index: 8, Kind: api.EventNode, Text: "d"}})...)
 	asked := 0
-	f.s.cfg.Backend.Events = func(_ context.Context, after Cursor) ([]EncodedEvent, Cursor, error) {
+	f.backend.onEvents = func(_ context.Context, after Cursor) ([]EncodedEvent, Cursor, error) {
 		if asked++; asked > 1 {
 			return nil, after, errors.New("the test ends the stream")
 		}
@@ -73,7 +73,7 @@ func FuzzParsePlace(f *testing.F) {
 func TestEvents_Selection(t *testing.T) {
 	f := newFixture(t)
 	f.configure(addSite)
-	f.s.cfg.Backend.Events = func(_ context.Context, after Cursor) ([]EncodedEvent, Cursor, error) {
+	f.backend.onEvents = func(_ context.Context, after Cursor) ([]EncodedEvent, Cursor, error) {
 		if after.Follows {
 			return nil, after, errors.New("the test ends the stream")
 		}

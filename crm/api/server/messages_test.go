@@ -24,13 +24,13 @@ func TestMessages(t *testing.T) {
 	}
 	joe := acl.Identity{UID: 1500, GID: 1500, User: "joe"}
 	queue := make(chan api.Message, 4)
-	f.s.cfg.Backend.SignOn = func(c api.Client, index uint64) (<-chan api.Message, func()) {
+	f.backend.onSignOn = func(c api.Client, index uint64) (<-chan api.Message, func()) {
 		if c.Name != "counter" || c.Who != "joe (uid:1500)" || index != f.state.Index {
 			t.Errorf("signs on as %+v behind %d", c, index)
 		}
 		return queue, func() {}
 	}
-	f.s.cfg.Backend.Send = func(_ context.Context, o *api.Send, user string, propose func(*command.Message) (uint64, error)) (*api.Delivery, error) {
+	f.backend.onSend = func(_ context.Context, o *api.Send, user string, propose func(*command.Message) (uint64, error)) (*api.Delivery, error) {
 		if o.Ordered {
 			index, err := propose(&command.Message{Name: o.Name, Texts: o.Texts, User: user})
 			return &api.Delivery{Index: index}, err

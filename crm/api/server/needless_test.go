@@ -14,7 +14,7 @@ import (
 
 func TestPropose_UnlessSame(t *testing.T) {
 	f := newFixture(t)
-	f.s.cfg.Backend.Node = func() string { return "n1" }
+	f.backend.onNode = func() string { return "n1" }
 	root := acl.Identity{User: "root"}
 	set := func(what string, id acl.Identity, query string, a command.Attribute, ok bool, entries uint64) {
 		t.Helper()
@@ -38,7 +38,7 @@ func TestPropose_UnlessSame(t *testing.T) {
 
 	behind := f.state
 	set("an addition", root, same, command.Attribute{Node: "n1", Name: "a", Value: "value++"}, true, 1)
-	f.s.cfg.Backend.State = func(_ context.Context, linear bool) (*command.State, error) {
+	f.backend.onState = func(_ context.Context, linear bool) (*command.State, error) {
 		if linear {
 			return f.state, nil
 		}

@@ -38,7 +38,7 @@ const (
 
 // stateFor returns the state for a request. Only a prompt request may get less confirmation than it asks for.
 func (s *Server) stateFor(ctx context.Context, c Confirmation) (*command.State, error) {
-	if Prompt(ctx) && s.cfg.Backend.View != nil {
+	if Prompt(ctx) {
 		return s.cfg.Backend.View(ctx, c)
 	}
 	return s.cfg.Backend.State(ctx, c != Unconfirmed)

@@ -92,7 +92,7 @@ func TestPublic_Walks(t *testing.T) {
 		Links: []cib.NodeLink{{Link: "lan", Address: "10.0.0.2"}}, Feature: command.FeatureLevel}}); out.Err != nil {
 		t.Fatal(out.Err)
 	}
-	f.s.cfg.Backend.Local = func() api.Local {
+	f.backend.onLocal = func() api.Local {
 		return api.Local{Node: "n1", Leader: "n1", Quorate: true, Matrix: []api.Row{{Node: "n1", Hears: []string{"n2/lan"}}}}
 	}
 	for path, want := range map[string]string{

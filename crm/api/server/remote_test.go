@@ -57,8 +57,8 @@ func newAfar(t *testing.T) *afar {
 		defer a.mu.Unlock()
 		return a.state, a.wake
 	}
-	a.s.cfg.Backend.State = func(context.Context, bool) (*command.State, error) { st, _ := now(); return st, nil }
-	a.s.cfg.Backend.Wait = func(ctx context.Context, after uint64) (*command.State, error) {
+	a.backend.onState = func(context.Context, bool) (*command.State, error) { st, _ := now(); return st, nil }
+	a.backend.onWait = func(ctx context.Context, after uint64) (*command.State, error) {
 		for {
 			st, wake := now()
 			if st.Index > after {
@@ -71,7 +71,7 @@ func newAfar(t *testing.T) *afar {
 			}
 		}
 	}
-	a.s.cfg.Backend.Events = func(ctx context.Context, c Cursor) ([]EncodedEvent, Cursor, error) {
+	a.backend.onEvents = func(ctx context.Context, c Cursor) ([]EncodedEvent, Cursor, error) {
 		if c.Place == 0 {
 			return EncodeEvents([]api.Event{{Index: 1, Kind: api.EventNode, Text: "first"}}), Cursor{Index: 1, Place: 1, Follows: true}, nil
 		}

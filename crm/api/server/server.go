@@ -59,66 +59,6 @@ type NotFoundError struct{ Message, Hint string }
 // Error implements error.
 func (e *NotFoundError) Error() string { return e.Message }
 
-// Backend is the node behind the server. All functions may be called by many goroutines.
-type Backend struct {
-	// State returns the newest state; linear asks the leader first, so that no acknowledged write is missing.
-	State func(ctx context.Context, linear bool) (*command.State, error)
-	// View is State for a Prompt request. It shows the attribute writes that the node has accepted without the log.
-	View func(ctx context.Context, c Confirmation) (*command.State, error)
-	// Wait returns the state once its index is above after.
-	Wait func(ctx context.Context, after uint64) (*command.State, error)
-	// Propose returns once the entry was applied on this node. For a Prompt request it fails as soon as no leader
-	// answers, or returns index 0 for a write that the node has accepted without the log.
-	Propose func(ctx context.Context, e *command.Entry) (index uint64, out command.Outcome, err error)
-	// CIB returns the document as Pacemaker's XML.
-	CIB     func(ctx context.Context, linear bool) ([]byte, error)
-	Local   func() api.Local
-	Node    func() string // its name alone, which costs nothing
-	Token   func(ctx context.Context, r api.TokenRequest, actor string) (api.TokenReply, error)
-	Stop    func(ctx context.Context, actor string) error
-	Recover func(ctx context.Context, r api.RecoverRequest, actor string) (api.RecoverReply, error)
-	// Run runs an operation by hand and returns when it has ended, or why it was not run.
-	Run func(ctx context.Context, r api.RunRequest, actor string) (api.RunReply, error)
-	// Dump returns the next piece of the data of a resource.
-	Dump func(ctx context.Context, r api.DumpRequest, actor string) (api.DumpReply, error)
-	// Drill has nodes lose links for a time.
-	Drill func(ctx context.Context, r api.DrillRequest, actor string) (api.DrillReply, error)
-	// Alert calls the agents of an alert with a test event.
-	Alert    func(ctx context.Context, r api.AlertRequest) (api.AlertReply, error)
-	Figures  func() api.Figures
-	Init     func(ctx context.Context, r api.InitRequest) error
-	Join     func(ctx context.Context, r api.JoinRequest) error
-	Metadata func(ctx context.Context, agent string) ([]byte, error)
-	Agents   func(ctx context.Context, class string) ([]string, error)
-	// Decisions lists what the node decided, newest first, at most most (0 = all); Input returns one with its document.
-	Decisions func(ctx context.Context, most int) ([]api.Decision, error)
-	// Secrets has all nodes try the references of the configuration.
-	Secrets func(ctx context.Context) ([]api.SecretCheck, error)
-	// Builds says what the programs of the nodes are made of.
-	Builds func(ctx context.Context) ([]api.Build, error)
-	// Audits asks the audit logs of all nodes.
-	Audits func(ctx context.Context, q audit.Query) ([]audit.Answer, error)
-	// AllDecisions lists also what others decided.
-	AllDecisions func(ctx context.Context, most int) ([]api.Decision, error)
-	// Events waits for events behind a cursor and returns them with the cursor to go on from.
-	Events func(ctx context.Context, after Cursor) ([]EncodedEvent, Cursor, error)
-	Input  func(ctx context.Context, id string) (*api.DecisionInput, error)
-	// Clients are those of all nodes. SignOn adds one to them until the returned function is called; it gets the messages to its name,
-	// ordered ones from behind index on.
-	Clients func() []api.Client
-	SignOn  func(c api.Client, index uint64) (<-chan api.Message, func())
-	// Send hands messages to the clients of a name; propose brings ordered ones into the log.
-	Send func(ctx context.Context, o *api.Send, user string, propose func(*command.Message) (uint64, error)) (*api.Delivery, error)
-	// Trace shows messages of other nodes until the returned function is called.
-	Trace func(ctx context.Context, actor string) (<-chan api.Traced, func(), error)
-	// Records returns records of this node's audit log as they were written, from a number on; none = there are no more.
-	Records func(ctx context.Context, from uint64) ([]byte, error)
-	// Latencies says how long a packet takes on the links of all nodes that can be asked.
-	Latencies func(ctx context.Context) []api.LinkState
-	// Certify signs a certificate for a client on another machine. It lets in once the cluster has it on its list.
-	Certify func(r api.CertificateRequest) (pem string, a command.Access, err error)
-}
-
 // Cursor is how far a client has seen the events.
 type Cursor struct {
 	Index uint64 // of the last entry whose events it has; 0 = it begins with those to come
@@ -276,7 +216,7 @@ func (s *Server) serve(ctx context.Context, l net.Listener) error {
 	return nil
 }
 
-// Caller returns who has made the request of a context that a function of Backend is given; nil = it is that of no request.
+// Caller returns who has made the request of a context that a method of Backend is given; nil = it is that of no request.
 func Caller(ctx context.Context) *acl.Identity {
 	identity, ok := ctx.Value(identityKey{}).(func() acl.Identity)
 	if !ok {

@@ -20,8 +20,6 @@ import (
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibxml"
-	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/transport/keyring/tokentext"
 )
@@ -61,97 +59,7 @@ func newCluster(t testing.TB) *cluster {
 	c.seal = key
 	c.apply(&command.Entry{Kind: command.KindMemberUpdate, Actor: "cluster", MemberUpdate: &command.MemberUpdate{Name: "n1", Seal: key.Public()}})
 	c.policy = &acl.Policy{Admins: []uint32{uint32(os.Getuid())}}
-	s, err := server.New(server.Config{Policy: c.policy, Backend: server.Backend{
-		State: func(ctx context.Context, linear bool) (*command.State, error) {
-			if linear && c.cutOff != nil {
-				c.cutOff()
-				<-ctx.Done()
-				return nil, server.ErrNoQuorum
-			}
-			return c.now(), nil
-		},
-		Wait: func(context.Context, uint64) (*command.State, error) { return c.now(), nil },
-		CIB: func(context.Context, bool) ([]byte, error) {
-			return cibxml.Write(status.CIB(c.now(), "n1"), cibxml.Options{}), nil
-		},
-		Propose: func(_ context.Context, e *command.Entry) (uint64, command.Outcome, error) {
-			index, out := c.propose(e)
-			return index, out, nil
-		},
-		Local: func() api.Local {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			if c.asked++; c.asked == c.quorum {
-				c.local.Quorate, c.local.Leader = true, "n1"
-			}
-			return c.local
-		},
-		Join: func(context.Context, api.JoinRequest) error {
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.local.Quorate, c.local.Leader, c.quorum = false, "", c.asked+2
-			return nil
-		},
-		Token: func(_ context.Context, r api.TokenRequest, _ string) (api.TokenReply, error) {
-			return api.TokenReply{Token: "TOKEN-" + r.Node}, nil
-		},
-		Stop:  func(context.Context, string) error { c.mu.Lock(); defer c.mu.Unlock(); c.stopped = true; return nil },
-		Run:   func(_ context.Context, r api.RunRequest, _ string) (api.RunReply, error) { return c.run(r) },
-		Dump:  func(_ context.Context, r api.DumpRequest, _ string) (api.DumpReply, error) { return c.dump(r) },
-		Drill: func(_ context.Context, r api.DrillRequest, _ string) (api.DrillReply, error) { return c.drill(r) },
-		Builds: func(context.Context) ([]api.Build, error) {
-			return []api.Build{{Node: "n1", Modules: []string{"example.com/m@v1.2.0"}}}, nil
-		},
-		Secrets: func(context.Context) ([]api.SecretCheck, error) {
-			return []api.SecretCheck{{Reference: "ref:consul:db", Node: "n1"}, {Reference: "ref:consul:gone", Node: "n1", Error: "no such secret"}}, nil
-		},
-		Audits: func(_ context.Context, q audit.Query) ([]audit.Answer, error) {
-			if c.audits == nil {
-				return nil, nil
-			}
-			return c.audits(q)
-		},
-		Metadata: func(_ context.Context, agent string) ([]byte, error) {
-			if agent == "ocf:test:Safe" {
-				return []byte(`<resource-agent name="Safe"><parameters><parameter name="pin" private="1"/><parameter name="port"/></parameters></resource-agent>`), nil
-			}
-			return nil, fmt.Errorf("no such agent here")
-		},
-		Agents: func(context.Context, string) ([]string, error) { return []string{"ocf:test:Dummy"}, nil },
-		AllDecisions: func(_ context.Context, most int) ([]api.Decision, error) {
-			if most == 1 {
-				return pastDecisions[:1], nil
-			}
-			return pastDecisions, nil
-		},
-		Certify: func(r api.CertificateRequest) (string, command.Access, error) {
-			return "PEM of " + r.Name + "\n", command.Access{ID: "4f" + r.Name, Name: r.Name, Key: []byte("key"), Expires: 1 << 33}, nil
-		},
-		Trace: func(context.Context, string) (<-chan api.Traced, func(), error) {
-			messages := make(chan api.Traced, 1)
-			messages <- api.Traced{From: "n2", Kind: "heartbeat", Size: 90, Text: "number 7"}
-			close(messages)
-			return messages, func() {}, nil
-		},
-		SignOn:  func(api.Client, uint64) (<-chan api.Message, func()) { return nil, func() {} },
-		Clients: func() []api.Client { return nil },
-		Events: func(ctx context.Context, after server.Cursor) ([]server.EncodedEvent, server.Cursor, error) {
-			if after.Index >= 8 {
-				<-ctx.Done()
-				return nil, after, ctx.Err()
-			}
-			return append(server.EncodeEvents([]api.Event{{Index: 7, Kind: api.EventNode, Node: "n1", Text: "first"}}), server.EncodeEvents([]api.Event{{Index: 8, Kind: api.EventConfig, Text: "second"},
-				{Index: 8, Kind: api.EventNode, Node: "n2", Text: "third"}})...), server.Cursor{Index: 8}, nil
-		},
-		Input: func(_ context.Context, id string) (*api.DecisionInput, error) {
-			for _, d := range pastDecisions {
-				if d.ID == id && d.Kept {
-					return &api.DecisionInput{Decision: d, Document: []byte(pastDocument)}, nil
-				}
-			}
-			return nil, &server.NotFoundError{Message: "no decision " + id}
-		},
-	}})
+	s, err := server.New(server.Config{Policy: c.policy, Backend: fakeBackend{cluster: c}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -106,26 +106,7 @@ func newStage(t testing.TB, size generate.Size) (*stage, string) {
 		}
 	}
 	s := &stage{state: st, wake: make(chan struct{})}
-	srv, err := server.New(server.Config{Policy: &acl.Policy{Admins: []uint32{uint32(os.Getuid())}}, Backend: server.Backend{
-		State: func(context.Context, bool) (*command.State, error) { st, _ := s.now(); return st, nil },
-		Wait:  s.wait,
-		CIB:   func(context.Context, bool) ([]byte, error) { return cibxml.Write(doc, cibxml.Options{}), nil },
-		Local: func() api.Local {
-			st, _ := s.now()
-			l := local
-			l.Applied = st.Index
-			return l
-		},
-		Events:       s.events,
-		SignOn:       func(api.Client, uint64) (<-chan api.Message, func()) { return nil, func() {} },
-		AllDecisions: func(context.Context, int) ([]api.Decision, error) { return nil, nil },
-		Figures: func() api.Figures {
-			one := func(kind string) api.Timing {
-				return api.Timing{Kind: kind, Count: 1, Sum: time.Second, Buckets: []api.Bucket{{Most: time.Second, Count: 1}}}
-			}
-			return api.Figures{Timings: []api.Timing{one(api.TimingDecision), one(api.TimingFailover), one(api.TimingOperation)}, Queues: map[string]int{"alerts": 0}}
-		},
-	}})
+	srv, err := server.New(server.Config{Policy: &acl.Policy{Admins: []uint32{uint32(os.Getuid())}}, Backend: stageBackend{stage: s, doc: doc, local: local}})
 	if err != nil {
 		t.Fatal(err)
 	}

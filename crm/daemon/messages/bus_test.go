@@ -1,4 +1,4 @@
-package daemon
+package messages
 
 import (
 	"context"
@@ -14,13 +14,15 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/daemon/peer"
+	"github.com/quorate/quorate/crm/daemon/peer/peertest"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )
 
 // exchanges are those of three nodes, on a network that loses a part of what is sent.
 type exchanges struct {
-	nodes map[string]*exchange
+	nodes map[string]*Bus
 	mu    sync.Mutex
 	rand  *rand.Rand
 	loss  float64
@@ -30,36 +32,35 @@ type exchanges struct {
 }
 
 func newExchanges(ctx context.Context, loss float64) *exchanges {
-	n := &exchanges{nodes: map[string]*exchange{}, rand: rand.New(rand.NewPCG(1, 2)), loss: loss}
+	n := &exchanges{nodes: map[string]*Bus{}, rand: rand.New(rand.NewPCG(1, 2)), loss: loss}
 	names := []string{"n1", "n2", "n3"}
 	for _, name := range names {
-		x := newExchange(name, time.Now())
-		x.level2 = func() bool { return true }
-		x.tell = func(list []api.Event) {
+		cfg := Config{Node: name, Level2: func() bool { return true }}
+		cfg.Publish = func(list []api.Event) {
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			for _, e := range list {
 				n.told = append(n.told, name+": "+e.Text)
 			}
 		}
-		x.members = func() (list []exchangeMember) {
+		cfg.Members = func() (list []Member, down []string) {
 			for i, other := range names {
 				if other != name {
-					list = append(list, exchangeMember{membership.NodeID(i + 1), other})
+					list = append(list, Member{membership.NodeID(i + 1), other})
 				}
 			}
-			return list
+			return list, nil
 		}
-		x.send = func(to membership.NodeID, payload []byte) error {
+		cfg.Peers = peertest.New(func(to membership.NodeID, payload []byte) error {
 			n.mu.Lock()
 			lost := n.rand.Float64() < n.loss || names[to-1] == n.cut || name == n.cut
 			n.mu.Unlock()
 			if !lost {
-				n.nodes[names[to-1]].take(membership.NodeID(slices.Index(names, name)+1), payload)
+				n.nodes[names[to-1]].cfg.Peers.Receive(ctx, membership.NodeID(slices.Index(names, name)+1), payload)
 			}
 			return nil
-		}
-		n.nodes[name] = x
+		})
+		n.nodes[name] = New(cfg)
 	}
 	for _, x := range n.nodes {
 		go x.Run(ctx)
@@ -75,7 +76,7 @@ func (n *exchanges) propose(from string) func(m *command.Message) (uint64, error
 		index := n.index
 		n.mu.Unlock()
 		for _, x := range n.nodes {
-			x.ordered([]command.Applied{{Index: index, Entry: &command.Entry{Kind: command.KindMessage, Origin: from, Time: time.Now().UnixMilli(), Message: m}}}, time.Now())
+			x.Ordered([]command.Applied{{Index: index, Entry: &command.Entry{Kind: command.KindMessage, Origin: from, Time: time.Now().UnixMilli(), Message: m}}}, time.Now())
 		}
 		return index, nil
 	}
@@ -94,7 +95,7 @@ func drain(messages <-chan api.Message) (texts []string) {
 }
 
 // However much is lost on the way, each message comes once to each client of its name, and the sender knows.
-func TestExchange_EachMessageOnce(t *testing.T) {
+func TestBus_EachMessageOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -102,8 +103,8 @@ func TestExchange_EachMessageOnce(t *testing.T) {
 		n := newExchanges(ctx, 0.2)
 		clients := map[string]<-chan api.Message{}
 		for name, x := range n.nodes {
-			clients[name], _ = x.open(api.Client{Name: "counter", Who: "joe"}, 0)
-			x.open(api.Client{Name: "other"}, 0)
+			clients[name], _ = x.SignOn(api.Client{Name: "counter", Who: "joe"}, 0)
+			x.SignOn(api.Client{Name: "other"}, 0)
 		}
 		var want []string
 		for i := range 200 {
@@ -128,13 +129,13 @@ func TestExchange_EachMessageOnce(t *testing.T) {
 }
 
 // What does not arrive is reported, with the reason.
-func TestExchange_Reports(t *testing.T) {
+func TestBus_Reports(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		n := newExchanges(ctx, 0)
-		n.nodes["n2"].open(api.Client{Name: "counter"}, 0)
+		n.nodes["n2"].SignOn(api.Client{Name: "counter"}, 0)
 		n.cut = "n3"
 		send := func(o api.Send) string {
 			limited, done := context.WithTimeout(ctx, 5*time.Second)
@@ -163,18 +164,18 @@ func TestExchange_Reports(t *testing.T) {
 }
 
 // All nodes know the clients of all, and tell of those that come and go; also of those that go with their node.
-func TestExchange_Clients(t *testing.T) {
+func TestBus_Clients(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		n := newExchanges(ctx, 0)
-		_, off := n.nodes["n1"].open(api.Client{Name: "counter", Who: "joe (uid:7)"}, 0)
+		_, off := n.nodes["n1"].SignOn(api.Client{Name: "counter", Who: "joe (uid:7)"}, 0)
 		time.Sleep(time.Second)
-		n.nodes["n3"].open(api.Client{Who: "ann (uid:8)"}, 0)
+		n.nodes["n3"].SignOn(api.Client{Who: "ann (uid:8)"}, 0)
 		time.Sleep(time.Second)
 		for name, x := range n.nodes {
-			if list := x.clients(); len(list) != 2 || list[0].Node != "n1" || list[0].Name != "counter" || list[1].Node != "n3" {
+			if list := x.Clients(); len(list) != 2 || list[0].Node != "n1" || list[0].Name != "counter" || list[1].Node != "n3" {
 				t.Errorf("%s knows %+v", name, list)
 			}
 		}
@@ -184,7 +185,7 @@ func TestExchange_Clients(t *testing.T) {
 		n.cut = "n3"
 		n.mu.Unlock()
 		time.Sleep(time.Minute)
-		if list := n.nodes["n2"].clients(); len(list) != 0 {
+		if list := n.nodes["n2"].Clients(); len(list) != 0 {
 			t.Errorf("after that n2 knows %+v", list)
 		}
 		n.mu.Lock()
@@ -203,18 +204,20 @@ func TestExchange_Clients(t *testing.T) {
 }
 
 // No node speaks in the name of another one.
-func TestExchange_Impersonation(t *testing.T) {
+func TestBus_Impersonation(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		n := newExchanges(ctx, 0)
 		x := n.nodes["n1"]
-		messages, _ := x.open(api.Client{Name: "counter"}, 0)
+		messages, _ := x.SignOn(api.Client{Name: "counter"}, 0)
 		for i, node := range []string{"n3", "n2"} { // both are from n2
-			payload, err := cbor.Marshal(&exchangeNotice{Kind: noticeMessage, Node: node, Number: uint64(i), Name: "counter", Texts: []string{node}})
-			must(t, err)
-			x.take(2, payload)
+			payload, err := cbor.Marshal(&notice{Kind: peer.KindMessage, Node: node, Number: uint64(i), Name: "counter", Texts: []string{node}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			x.cfg.Peers.Receive(t.Context(), 2, payload)
 		}
 		if got := drain(messages); !slices.Equal(got, []string{"n2"}) {
 			t.Errorf("the client got %v, want only what n2 said of itself", got)
@@ -222,25 +225,12 @@ func TestExchange_Impersonation(t *testing.T) {
 	})
 }
 
-func TestLinkEvents(t *testing.T) {
-	before := []api.Row{{Node: "a", Hears: []string{"b/lan", "b/san"}}, {Node: "b", Hears: []string{"a/lan"}}}
-	after := []api.Row{{Node: "a", Hears: []string{"b/lan", "c/lan"}}}
-	var got []string
-	for _, e := range linkEvents(before, after) {
-		got = append(got, e.Node+": "+e.Text)
-	}
-	if want := "a: link b/san to a is dead, a: link c/lan to a is up, b: link a/lan to b is dead"; strings.Join(got, ", ") != want {
-		t.Errorf("linkEvents() = %s, want %s", strings.Join(got, ", "), want)
-	}
-}
-
-func FuzzExchangeTake(f *testing.F) {
+func FuzzBus(f *testing.F) {
 	f.Add([]byte{0xa1, 0x01, 0x09})
 	f.Fuzz(func(t *testing.T, payload []byte) {
-		x := newExchange("n1", time.Unix(1, 0))
-		x.tell = func([]api.Event) {}
-		x.members = func() []exchangeMember { return []exchangeMember{{2, ""}, {2, "n2"}} }
-		x.send = func(membership.NodeID, []byte) error { return nil }
-		x.take(2, payload)
+		x := New(Config{Node: "n1", Publish: func([]api.Event) {},
+			Members: func() ([]Member, []string) { return []Member{{2, ""}, {2, "n2"}}, nil },
+			Peers:   peertest.New(func(membership.NodeID, []byte) error { return nil })})
+		x.cfg.Peers.Receive(t.Context(), 2, payload)
 	})
 }

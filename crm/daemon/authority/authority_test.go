@@ -1,4 +1,4 @@
-package daemon
+package authority
 
 import (
 	"bytes"
@@ -14,6 +14,8 @@ import (
 	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/quorate/quorate/crm/daemon/peer"
+	"github.com/quorate/quorate/crm/daemon/peer/peertest"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/transport"
@@ -26,7 +28,7 @@ var begin = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 // authorities are nodes whose notices arrive at once, in order, when deliver is called.
 type authorities struct {
 	t     *testing.T
-	nodes map[membership.NodeID]*authority
+	nodes map[membership.NodeID]*Authority
 	shown map[membership.NodeID]int
 	keys  map[membership.NodeID][]byte
 	mail  []func(now time.Time)
@@ -35,7 +37,7 @@ type authorities struct {
 
 func newAuthorities(t *testing.T, n int) *authorities {
 	t.Helper()
-	c := &authorities{t: t, nodes: map[membership.NodeID]*authority{}, shown: map[membership.NodeID]int{}, keys: map[membership.NodeID][]byte{}}
+	c := &authorities{t: t, nodes: map[membership.NodeID]*Authority{}, shown: map[membership.NodeID]int{}, keys: map[membership.NodeID][]byte{}}
 	cluster, err := transport.NewClusterID(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
@@ -68,24 +70,29 @@ func newAuthorities(t *testing.T, n int) *authorities {
 				t.Fatal(err)
 			}
 		}
-		a, err := newAuthority(node, folder, hclog.NewNullLogger())
+		mail := peertest.New(func(to membership.NodeID, data []byte) error {
+			c.mail = append(c.mail, func(now time.Time) { c.nodes[to].hear(id, data, now) })
+			return nil
+		})
+		a, err := New(Config{Node: node, Keys: folder, Peers: mail, Log: hclog.NewNullLogger(), Show: func(*keyring.Node) { c.shown[id]++ },
+			Note: func(string, map[string]any) {}, Propose: func(*command.Authority) {}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		a.send = func(to membership.NodeID, m *notice) error {
-			data, err := cbor.Marshal(m)
-			if err == nil {
-				c.mail = append(c.mail, func(now time.Time) { c.nodes[to].take(id, data, now) })
-			}
-			return err
-		}
-		a.show = func(*keyring.Node) { c.shown[id]++ }
 		c.nodes[id] = a
 		if c.keys[id], err = x509.MarshalPKIXPublicKey(&key.PublicKey); err != nil {
 			t.Fatal(err)
 		}
 	}
 	return c
+}
+
+// hear takes an encoded notice at a time of the test's choice.
+func (a *Authority) hear(from membership.NodeID, data []byte, now time.Time) {
+	var n notice
+	if cbor.Unmarshal(data, &n) == nil {
+		a.take(from, &n, now)
+	}
 }
 
 // round lets every node do a round, all connected, with the given voters, and delivers what they send.
@@ -97,7 +104,7 @@ func (c *authorities) round(now time.Time, voters ...membership.NodeID) {
 				connected = append(connected, other)
 			}
 		}
-		c.nodes[id].round(now, c.peers(peers{voters: voters, keys: c.keys, connected: connected}))
+		c.nodes[id].Round(now, c.peers(Peers{Voters: voters, Keys: c.keys, Connected: connected}))
 	}
 	for len(c.mail) > 0 {
 		next := c.mail[0]
@@ -109,8 +116,8 @@ func (c *authorities) round(now time.Time, voters ...membership.NodeID) {
 func (c *authorities) holders() (list []membership.NodeID) {
 	for id := membership.NodeID(1); int(id) <= len(c.nodes); id++ {
 		_, err := c.nodes[id].keys.LoadCA()
-		if (err == nil) != (c.nodes[id].authority() != nil) {
-			c.t.Errorf("node %d: key on disk %v, in use %v", id, err, c.nodes[id].authority() != nil)
+		if (err == nil) != (c.nodes[id].CA() != nil) {
+			c.t.Errorf("node %d: key on disk %v, in use %v", id, err, c.nodes[id].CA() != nil)
 		}
 		if err == nil {
 			list = append(list, id)
@@ -148,7 +155,7 @@ func TestAuthority_AllRestarted(t *testing.T) {
 	c.round(begin, 1, 2, 3)
 	c.round(begin, 1, 2, 3)
 	for id, others := range map[membership.NodeID][]membership.NodeID{1: {2, 3}, 2: {1, 3}, 3: {1, 2}} {
-		c.nodes[id].round(begin.Add(time.Minute), c.peers(peers{voters: others, keys: c.keys, connected: others}))
+		c.nodes[id].Round(begin.Add(time.Minute), c.peers(Peers{Voters: others, Keys: c.keys, Connected: others}))
 	}
 	if got := c.holders(); len(got) != 3 {
 		t.Errorf("the CA key is left on %v", got)
@@ -156,9 +163,9 @@ func TestAuthority_AllRestarted(t *testing.T) {
 	// Should it ever be gone, each voter says so.
 	a := c.nodes[1]
 	a.ca = nil
-	all := peers{voters: []membership.NodeID{1, 2, 3}, keys: c.keys}
-	a.round(begin, c.peers(all))
-	if a.keyless(begin.Add(time.Minute)) || !a.keyless(begin.Add(time.Hour)) {
+	all := Peers{Voters: []membership.NodeID{1, 2, 3}, Keys: c.keys}
+	a.Round(begin, c.peers(all))
+	if a.Keyless(begin.Add(time.Minute)) || !a.Keyless(begin.Add(time.Hour)) {
 		t.Error("a voter without the key says nothing, or too early")
 	}
 }
@@ -167,7 +174,7 @@ func TestAuthority_AllRestarted(t *testing.T) {
 func TestAuthority_Lost(t *testing.T) {
 	t.Parallel()
 	c := newAuthorities(t, 3)
-	old := c.nodes[1].authority().Certificate()
+	old := c.nodes[1].CA().Certificate()
 	c.state = command.New()
 	if err := c.apply(command.Entry{Kind: command.KindBootstrap, Bootstrap: &command.Bootstrap{ClusterID: string(c.nodes[1].id.Cluster), Name: "x", CA: old,
 		First: command.MemberAdd{Name: "a", Key: c.keys[1], Feature: command.FeatureLevel}}}, begin); err != nil {
@@ -191,13 +198,13 @@ func TestAuthority_Lost(t *testing.T) {
 		t.Error("another authority was made before it was clear that the key is lost")
 	}
 	for i := range 6 {
-		c.round(begin.Add(time.Hour+time.Duration(i)*roundTime), 1, 2, 3)
+		c.round(begin.Add(time.Hour+time.Duration(i)*RoundTime), 1, 2, 3)
 	}
 	if got := c.holders(); len(got) != 3 || bytes.Equal(c.state.CAs[0], old) {
 		t.Errorf("the key is on %v", got)
 	}
 	for id, a := range c.nodes {
-		if signer := a.signer(); len(signer) != 1 || !bytes.Equal(signer[0], c.state.CAs[0]) {
+		if signer := a.Signer(); len(signer) != 1 || !bytes.Equal(signer[0], c.state.CAs[0]) {
 			t.Errorf("the certificates of node %d are not signed by the new authority", id)
 		}
 	}
@@ -233,7 +240,7 @@ func TestAuthority_Renew(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ends, renew, problem, _ := c.nodes[id].validity()
+		ends, renew, problem, _ := c.nodes[id].Validity()
 		if !ends.After(due.Add(keyring.DefaultValidity-time.Hour)) || !renew.After(due) || problem != "" {
 			t.Errorf("node %d: ends %v, next %v, problem %q", id, ends, renew, problem)
 		}
@@ -245,11 +252,11 @@ func TestAuthority_Renew(t *testing.T) {
 		t.Error("renewal changed the key")
 	}
 	// An old answer that comes late does not bring the old certificates back.
-	data, err := cbor.Marshal(&notice{Kind: noticeCertificates, Server: old.Server, Client: old.Client})
+	data, err := cbor.Marshal(&notice{Kind: peer.KindCertificates, Server: old.Server, Client: old.Client})
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.nodes[3].take(1, data, due)
+	c.nodes[3].hear(1, data, due)
 	if c.shown[3] != 1 {
 		t.Error("older certificates were taken over")
 	}
@@ -258,8 +265,8 @@ func TestAuthority_Renew(t *testing.T) {
 func TestAuthority_NobodyToAsk(t *testing.T) {
 	t.Parallel()
 	c := newAuthorities(t, 2)
-	c.nodes[2].round(begin.Add(keyring.DefaultValidity), peers{voters: []membership.NodeID{1}})
-	if _, _, problem, _ := c.nodes[2].validity(); problem != "no voter is connected that could issue new certificates" {
+	c.nodes[2].Round(begin.Add(keyring.DefaultValidity), Peers{Voters: []membership.NodeID{1}})
+	if _, _, problem, _ := c.nodes[2].Validity(); problem != "no voter is connected that could issue new certificates" {
 		t.Errorf("problem = %q", problem)
 	}
 }
@@ -277,31 +284,31 @@ func TestAuthority_BadNotices(t *testing.T) {
 		name string
 		n    notice
 	}{
-		{"CA of another cluster", notice{Kind: noticeAuthority, Certificate: other.nodes[1].ca.Certificate(), Key: foreign}},
-		{"key of another CA", notice{Kind: noticeAuthority, Certificate: own.Certificate(), Key: foreign}},
-		{"no key", notice{Kind: noticeAuthority, Certificate: own.Certificate()}},
-		{"certificates of another node", notice{Kind: noticeCertificates, Server: c.nodes[1].id.Server, Client: c.nodes[1].id.Client}},
-		{"no certificates", notice{Kind: noticeCertificates}},
-		{"asks who has no key", notice{Kind: noticeRenew}},
+		{"CA of another cluster", notice{Kind: peer.KindAuthority, Certificate: other.nodes[1].ca.Certificate(), Key: foreign}},
+		{"key of another CA", notice{Kind: peer.KindAuthority, Certificate: own.Certificate(), Key: foreign}},
+		{"no key", notice{Kind: peer.KindAuthority, Certificate: own.Certificate()}},
+		{"certificates of another node", notice{Kind: peer.KindCertificates, Server: c.nodes[1].id.Server, Client: c.nodes[1].id.Client}},
+		{"no certificates", notice{Kind: peer.KindCertificates}},
+		{"asks who has no key", notice{Kind: peer.KindRenew}},
 		{"unknown kind", notice{Kind: 99}},
 	} {
 		data, err := cbor.Marshal(&tc.n)
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.nodes[2].take(1, data, begin)
-		if c.shown[2] != 0 || c.nodes[2].authority() != nil || len(c.mail) != 0 {
+		c.nodes[2].hear(1, data, begin)
+		if c.shown[2] != 0 || c.nodes[2].CA() != nil || len(c.mail) != 0 {
 			t.Fatalf("%s: it had an effect", tc.name)
 		}
 	}
 	// Who is not in the member list gets nothing.
 	delete(c.keys, 2)
-	c.nodes[1].round(begin, peers{voters: []membership.NodeID{1}, keys: c.keys})
-	data, err := cbor.Marshal(&notice{Kind: noticeRenew})
+	c.nodes[1].Round(begin, Peers{Voters: []membership.NodeID{1}, Keys: c.keys})
+	data, err := cbor.Marshal(&notice{Kind: peer.KindRenew})
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.nodes[1].take(2, data, begin)
+	c.nodes[1].hear(2, data, begin)
 	if len(c.mail) != 0 {
 		t.Error("a node that is no member got certificates")
 	}
@@ -311,7 +318,7 @@ func TestAuthority_BadNotices(t *testing.T) {
 }
 
 func FuzzAuthority_Take(f *testing.F) {
-	for _, n := range []notice{{Kind: noticeClock, Wall: 1}, {Kind: noticeAuthority, Key: []byte{1}}, {Kind: noticeCertificates, Server: []byte{1}}} {
+	for _, n := range []notice{{Kind: peer.KindClock, Wall: 1}, {Kind: peer.KindAuthority, Key: []byte{1}}, {Kind: peer.KindCertificates, Server: []byte{1}}} {
 		data, err := cbor.Marshal(&n)
 		if err != nil {
 			f.Fatal(err)
@@ -319,9 +326,9 @@ func FuzzAuthority_Take(f *testing.F) {
 		f.Add(data)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		a := &authority{self: 2, log: hclog.NewNullLogger(), has: map[membership.NodeID]bool{}, offsets: map[membership.NodeID]time.Duration{},
+		a := &Authority{self: 2, log: hclog.NewNullLogger(), has: map[membership.NodeID]bool{}, offsets: map[membership.NodeID]time.Duration{},
 			alarmed: map[membership.NodeID]bool{}, send: func(membership.NodeID, *notice) error { return os.ErrClosed }}
-		a.take(1, data, begin)
+		a.hear(1, data, begin)
 	})
 }
 
@@ -329,11 +336,11 @@ func TestAuthority_Clock(t *testing.T) {
 	t.Parallel()
 	c := newAuthorities(t, 2)
 	now := begin
-	c.nodes[1].round(now.Add(time.Hour), peers{connected: []membership.NodeID{2}})
+	c.nodes[1].Round(now.Add(time.Hour), Peers{Connected: []membership.NodeID{2}})
 	for _, deliver := range c.mail {
 		deliver(now)
 	}
-	if ahead, ok := c.nodes[2].clocks()[1]; !ok || ahead != time.Hour {
+	if ahead, ok := c.nodes[2].Clocks()[1]; !ok || ahead != time.Hour {
 		t.Errorf("offset = %v, %v, want one hour", ahead, ok)
 	}
 	if !c.nodes[2].alarmed[1] {
@@ -343,16 +350,16 @@ func TestAuthority_Clock(t *testing.T) {
 
 func TestAuthority_ShowsClockSeldom(t *testing.T) {
 	sent, now := 0, time.Now()
-	a := &authority{shown: map[membership.NodeID]time.Time{}, send: func(membership.NodeID, *notice) error { sent++; return nil }}
+	a := &Authority{shown: map[membership.NodeID]time.Time{}, send: func(membership.NodeID, *notice) error { sent++; return nil }}
 	round := func(what string, after time.Duration, want int) {
 		sent, now = 0, now.Add(after)
-		if a.showClock(now, peers{connected: []membership.NodeID{2, 3}}); sent != want {
+		if a.showClock(now, Peers{Connected: []membership.NodeID{2, 3}}); sent != want {
 			t.Errorf("%s: %d notices, want %d", what, sent, want)
 		}
 	}
 	round("at first", 0, 2)
 	round("another member was lost", time.Second, 0)
-	a.met(3)
+	a.Met(3)
 	round("a new process", time.Second, 1)
-	round("the regular round", roundTime, 2)
+	round("the regular round", RoundTime, 2)
 }

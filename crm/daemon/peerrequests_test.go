@@ -3,12 +3,10 @@ package daemon
 import (
 	"bytes"
 	"testing"
-
-	"github.com/quorate/quorate/crm/api"
 )
 
 // A decision is known on the node that led then, and can be asked for on every other one.
-func TestPast_OfAnotherMember(t *testing.T) {
+func TestPeerRequests_OfAnotherMember(t *testing.T) {
 	c := newHandCluster(t)
 	own, err := c.a.client().Decisions(c.ctx, 0)
 	must(t, err)
@@ -32,19 +30,5 @@ func TestPast_OfAnotherMember(t *testing.T) {
 	}
 	if _, err := c.b.client().DecisionInput(c.ctx, "99.99"); err == nil {
 		t.Error("a decision that nobody made has an input")
-	}
-}
-
-func TestPast_Pack(t *testing.T) {
-	t.Parallel()
-	data, err := pack([]api.Decision{{ID: "1.2"}})
-	must(t, err)
-	var list []api.Decision
-	must(t, unpack(data, &list))
-	if len(list) != 1 || list[0].ID != "1.2" {
-		t.Errorf("unpack() = %+v", list)
-	}
-	if err := unpack(data[:len(data)-9], &list); err == nil {
-		t.Error("half a message was taken")
 	}
 }

@@ -1,4 +1,4 @@
-package daemon
+package authority
 
 import (
 	"bytes"
@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/crm/daemon/peer"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/transport/keyring"
 )
@@ -26,12 +27,12 @@ const (
 )
 
 // newest reports whether the CA whose key this node has is the cluster's newest.
-func (a *authority) newest() bool {
-	return a.ca != nil && (len(a.known.cas) == 0 || bytes.Equal(a.ca.Certificate(), a.known.cas[0]))
+func (a *Authority) newest() bool {
+	return a.ca != nil && (len(a.known.CAs) == 0 || bytes.Equal(a.ca.Certificate(), a.known.CAs[0]))
 }
 
-// signer returns the CA that has signed this node's certificates.
-func (a *authority) signer() [][]byte {
+// Signer returns the CA that has signed this node's certificates.
+func (a *Authority) Signer() [][]byte {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	own, _, err := a.id.Signers()
@@ -42,26 +43,26 @@ func (a *authority) signer() [][]byte {
 }
 
 // outdated reports whether the cluster has wished for newer certificates than this node has.
-func (a *authority) outdated(p peers) bool {
-	if p.rotation == nil || p.rotation.Authority {
+func (a *Authority) outdated(p Peers) bool {
+	if p.Rotation == nil || p.Rotation.Authority {
 		return false // first comes the new CA
 	}
 	own, _, err := a.id.Signers()
-	if err != nil || len(p.cas) > 0 && !bytes.Equal(own, p.cas[0]) {
+	if err != nil || len(p.CAs) > 0 && !bytes.Equal(own, p.CAs[0]) {
 		return true
 	}
 	cert, err := x509.ParseCertificate(a.id.Server)
-	return err == nil && keyring.IssuedAt(cert).Before(time.UnixMilli(p.rotation.Time).Truncate(time.Second))
+	return err == nil && keyring.IssuedAt(cert).Before(time.UnixMilli(p.Rotation.Time).Truncate(time.Second))
 }
 
 // follow trusts the CAs that the cluster trusts, and takes the key of the newest into use if it is on this node's disk.
-func (a *authority) follow(p peers) {
-	if len(p.cas) == 0 {
+func (a *Authority) follow(p Peers) {
+	if len(p.CAs) == 0 {
 		return
 	}
-	if !slices.EqualFunc(p.cas, a.id.CAs, bytes.Equal) {
+	if !slices.EqualFunc(p.CAs, a.id.CAs, bytes.Equal) {
 		next := a.id
-		next.CAs = slices.Clone(p.cas)
+		next.CAs = slices.Clone(p.CAs)
 		if err := next.Check(); err != nil { // it was off during two rotations: it keeps what it has, and asks for new ones
 			a.log.Warn("the cluster has other CAs than this node", "error", err)
 		} else if err := a.keys.SaveNode(&next); err != nil {
@@ -71,7 +72,7 @@ func (a *authority) follow(p peers) {
 			a.show(&next)
 		}
 	}
-	if a.newest() || !slices.ContainsFunc(a.id.CAs, func(der []byte) bool { return bytes.Equal(der, p.cas[0]) }) {
+	if a.newest() || !slices.ContainsFunc(a.id.CAs, func(der []byte) bool { return bytes.Equal(der, p.CAs[0]) }) {
 		return
 	}
 	key, err := a.keys.ReadKey(fileNextKey)
@@ -82,7 +83,7 @@ func (a *authority) follow(p peers) {
 		a.log.Error("read the key of the new CA", "error", err)
 		return
 	}
-	ca, err := keyring.ParseCA(p.cas[0], key)
+	ca, err := keyring.ParseCA(p.CAs[0], key)
 	if err != nil {
 		return // of a CA that the cluster did not choose
 	}
@@ -95,7 +96,7 @@ func (a *authority) follow(p peers) {
 }
 
 // adopt takes the key of a CA into use. What was made or sent for another one is of no use any more.
-func (a *authority) adopt(ca *keyring.CA) error {
+func (a *Authority) adopt(ca *keyring.CA) error {
 	if err := a.keys.SaveCA(ca); err != nil {
 		return err
 	}
@@ -110,17 +111,17 @@ func (a *authority) adopt(ca *keyring.CA) error {
 }
 
 // replace makes the new CA that was asked for, if it is on this node to do so.
-func (a *authority) replace(now time.Time, p peers) {
+func (a *Authority) replace(now time.Time, p Peers) {
 	lost := a.ca == nil && a.wants(now)
-	if p.rotation == nil || !p.rotation.Authority || !a.newest() && !lost {
+	if p.Rotation == nil || !p.Rotation.Authority || !a.newest() && !lost {
 		return
 	}
-	for _, id := range p.voters {
-		if id < a.self && (a.has[id] || lost) && slices.Contains(p.connected, id) {
+	for _, id := range p.Voters {
+		if id < a.self && (a.has[id] || lost) && slices.Contains(p.Connected, id) {
 			return // the voter with the lowest number does
 		}
 	}
-	if now.Sub(a.proposed) < roundTime/2 {
+	if now.Sub(a.proposed) < RoundTime/2 {
 		return // the cluster was told just now
 	}
 	a.proposed = now
@@ -139,17 +140,17 @@ func (a *authority) replace(now time.Time, p peers) {
 		a.log.Error("make a new CA", "error", err)
 		return
 	}
-	for _, id := range p.voters {
-		if id != a.self && slices.Contains(p.connected, id) {
-			a.tell(id, &notice{Kind: noticeNext, Certificate: next[0], Key: data})
+	for _, id := range p.Voters {
+		if id != a.self && slices.Contains(p.Connected, id) {
+			a.tell(id, &notice{Kind: peer.KindNext, Certificate: next[0], Key: data})
 		}
 	}
 	clear(data)
-	a.propose(&command.Authority{Rotation: p.rotation.Index, Certificate: next[0], Cross: next[1]})
+	a.propose(&command.Authority{Rotation: p.Rotation.Index, Certificate: next[0], Cross: next[1]})
 }
 
 // made returns the certificates of the next CA, which is made once and kept: an earlier round may have told the cluster of it.
-func (a *authority) made(now time.Time) ([][]byte, error) {
+func (a *Authority) made(now time.Time) ([][]byte, error) {
 	if list, err := a.keys.ReadCertificates(fileNext); err == nil && len(list) == 2 {
 		if key, err := a.keys.ReadKey(fileNextKey); err == nil {
 			if _, err := keyring.ParseCA(list[0], key); err == nil {
@@ -177,7 +178,7 @@ func (a *authority) made(now time.Time) ([][]byte, error) {
 }
 
 // keep stores the key of a CA that the cluster may choose.
-func (a *authority) keep(n *notice) error {
+func (a *Authority) keep(n *notice) error {
 	parsed, err := x509.ParsePKCS8PrivateKey(n.Key)
 	clear(n.Key)
 	key, ok := parsed.(*ecdsa.PrivateKey)

@@ -1,4 +1,4 @@
-package daemon
+package authority
 
 import (
 	"bytes"
@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/transport/keyring"
 )
 
-func (c *authorities) peers(p peers) peers {
+func (c *authorities) peers(p Peers) Peers {
 	if c.state != nil {
-		p.cas, p.rotation = c.state.CAs, c.state.Rotation
+		p.CAs, p.Rotation = c.state.CAs, c.state.Rotation
 	}
 	return p
 }
@@ -37,7 +37,7 @@ func TestAuthority_Replaced(t *testing.T) {
 	t.Parallel()
 	c := newAuthorities(t, 4)
 	cluster := c.nodes[4].id.Cluster
-	old := c.nodes[1].authority().Certificate()
+	old := c.nodes[1].CA().Certificate()
 	c.state = command.New()
 	if err := c.apply(command.Entry{Kind: command.KindBootstrap, Bootstrap: &command.Bootstrap{ClusterID: string(c.nodes[1].id.Cluster), Name: "x", CA: old,
 		First: command.MemberAdd{Name: "a", Key: c.keys[1], Feature: command.FeatureLevel}}}, begin); err != nil {
@@ -59,7 +59,7 @@ func TestAuthority_Replaced(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 4 {
-			now = now.Add(roundTime)
+			now = now.Add(RoundTime)
 			c.round(now, 1, 2, 3)
 		}
 		newest := c.state.CAs[0]
@@ -67,10 +67,10 @@ func TestAuthority_Replaced(t *testing.T) {
 			t.Fatal("the cluster has no new CA")
 		}
 		for id, a := range c.nodes {
-			if signer := a.signer(); len(signer) != 1 || !bytes.Equal(signer[0], newest) {
+			if signer := a.Signer(); len(signer) != 1 || !bytes.Equal(signer[0], newest) {
 				t.Errorf("the certificates of node %d are not signed by the new CA", id)
 			}
-			if ca := a.authority(); id <= 3 && (ca == nil || !bytes.Equal(ca.Certificate(), newest)) {
+			if ca := a.CA(); id <= 3 && (ca == nil || !bytes.Equal(ca.Certificate(), newest)) {
 				t.Errorf("voter %d does not have the key of the new CA", id)
 			}
 		}
@@ -88,7 +88,7 @@ func TestAuthority_Replaced(t *testing.T) {
 				t.Fatal(err)
 			}
 			trust.Members[1] = key
-			shown, err := credentials(&c.nodes[1].id)
+			shown, err := Credentials(&c.nodes[1].id)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -109,11 +109,11 @@ func TestAuthority_Replaced(t *testing.T) {
 func TestAuthority_Certificates(t *testing.T) {
 	t.Parallel()
 	c := newAuthorities(t, 2)
-	c.state = &command.State{CAs: [][]byte{c.nodes[1].authority().Certificate()}}
+	c.state = &command.State{CAs: [][]byte{c.nodes[1].CA().Certificate()}}
 	now := begin.Add(time.Hour)
 	c.state.Rotation = &command.Rotation{Index: 9, Time: now.UnixMilli()}
 	for range 5 {
-		now = now.Add(roundTime)
+		now = now.Add(RoundTime)
 		c.round(now, 1)
 	}
 	for id, a := range c.nodes {

@@ -7,12 +7,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/quorate/quorate/crm/daemon/peer/peertest"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/transport/stream"
 )
 
-// A question about audit logs may take a minute. Nobody waits so long for an answer that cannot come any more.
-func TestQuestions_BadConnection(t *testing.T) {
+// A request for audit logs may take a minute. Nobody waits so long for an answer that cannot come any more.
+func TestPeerRequests_BadConnection(t *testing.T) {
 	t.Parallel()
 	const never = time.Hour
 	for name, tc := range map[string]struct {
@@ -30,32 +33,33 @@ func TestQuestions_BadConnection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a, b, began := newQuestions(0), newQuestions(0), time.Now()
-				wire := func(from membership.NodeID, to *questions, drops time.Duration) func(context.Context, membership.NodeID, []byte) error {
-					return func(_ context.Context, _ membership.NodeID, data []byte) error {
+				var a, b *peerRequests
+				began := time.Now()
+				member := func(self membership.NodeID, other **peerRequests, drops time.Duration) *peerRequests {
+					return newPeerRequests(&instance{log: hclog.NewNullLogger()}, peertest.New(func(_ membership.NodeID, data []byte) error {
 						if time.Since(began) < tc.unconnected {
 							return stream.ErrNotConnected
 						}
 						if time.Since(began) >= drops {
-							to.take(t.Context(), from, data)
+							(*other).peers.Receive(t.Context(), self, data)
 						}
 						return nil
-					}
+					}))
 				}
-				a.transmit, b.transmit, b.spawn = wire(1, b, tc.deaf), wire(2, a, tc.mute), func(f func()) { go f() }
-				a.whom = func(context.Context) []membership.NodeID {
+				a, b = member(1, &b, tc.deaf), member(2, &a, tc.mute)
+				a.online = func(context.Context) []membership.NodeID {
 					if time.Since(began) >= tc.lost {
 						return nil
 					}
 					return []membership.NodeID{2}
 				}
 				var prepared atomic.Int32
-				b.prepare = func(context.Context, membership.NodeID, *pastNotice) []byte {
+				b.prepare = func(context.Context, membership.NodeID, *peerRequest) []byte {
 					prepared.Add(1)
 					time.Sleep(tc.work)
 					return []byte("whole")
 				}
-				got := a.ask(t.Context(), pastNotice{Audit: []byte("{}")})
+				got := a.askAll(t.Context(), peerRequest{Audit: []byte("{}")})
 				if took := time.Since(began); len(got) != tc.answers || int(prepared.Load()) != tc.prepared || took > tc.within {
 					t.Errorf("%d answers of %d prepared after %v, want %d of %d within %v", len(got), prepared.Load(), took, tc.answers, tc.prepared, tc.within)
 				}

@@ -1,4 +1,6 @@
-package daemon
+// Package messages is the message bus of the API: it knows the clients that are signed on at all nodes, and delivers
+// each message at most once to those of its name.
+package messages
 
 import (
 	"cmp"
@@ -8,11 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
-
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/daemon/peer"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
+	"github.com/quorate/quorate/transport"
 )
 
 // Bounds of the exchange between clients.
@@ -23,33 +25,39 @@ const (
 	clientsPause  = 200 * time.Millisecond // between two lists of clients
 	clientsRepeat = 3 * time.Second        // for nodes that have connected since
 	clientsCount  = 3 * clientsRepeat      // how long a list that is not repeated counts
-	maxTold       = 100                    // clients in a list for other nodes
+	maxListed     = 100                    // clients in a list for other nodes
 	lateMessage   = 5 * time.Minute        // an ordered message that is older is applied after a restart: nobody waits for an answer
 )
 
-// exchange knows the clients of all nodes and carries messages between them. Messages go over the streams between members; ordered
+// Bus knows the clients of all nodes and carries messages between them. Messages go over the streams between members; ordered
 // ones come by the log. Each node answers how many clients took a message, and is asked again until it does; it remembers the numbers,
 // so that none is delivered twice. Several goroutines may use it.
-type exchange struct {
-	node    string
-	send    func(to membership.NodeID, payload []byte) error // does not wait
-	members func() []exchangeMember                          // the other ones that are online
-	down    func() []string                                  // names of those that are not
-	tell    func([]api.Event)
-	level2  func() bool // the other nodes know these notices
+type Bus struct {
+	cfg Config
 
 	wake   chan struct{}
 	signed chan struct{} // says that a client has signed on
 
 	mu       sync.Mutex // guards what follows
-	number   uint64
 	sessions map[*session]bool
 	others   map[string]clientList
-	asked    map[uint64]chan exchangeNotice
 	taken    map[string]*takenNumbers // by node
 }
 
-type exchangeMember struct {
+// Config of a Bus.
+type Config struct {
+	Node  string // the name of this one
+	Peers *peer.Endpoint
+	// Members returns the other members that are online, and the names of those that are not.
+	Members func() (online []Member, down []string)
+	// Publish takes the events of clients that sign on and off.
+	Publish func([]api.Event)
+	// Level2 reports whether the other nodes know these notices.
+	Level2 func() bool
+}
+
+// Member is another node.
+type Member struct {
 	ID   membership.NodeID
 	Name string
 }
@@ -66,9 +74,9 @@ type clientList struct {
 	heard time.Time
 }
 
-// exchangeNotice goes between nodes.
-type exchangeNotice struct {
-	Kind    noticeKind   `cbor:"1,keyasint"`
+// notice goes between nodes.
+type notice struct {
+	Kind    peer.Kind    `cbor:"1,keyasint"`
 	Node    string       `cbor:"2,keyasint,omitempty"` // of the sender
 	Number  uint64       `cbor:"3,keyasint,omitempty"`
 	Name    string       `cbor:"4,keyasint,omitempty"` // messages: to the clients of this name
@@ -82,11 +90,11 @@ type exchangeNotice struct {
 
 // takenNumbers are the newest messages from one node, with what came of them.
 type takenNumbers struct {
-	results map[uint64]exchangeNotice
+	results map[uint64]notice
 	order   []uint64
 }
 
-func (t *takenNumbers) put(number uint64, result exchangeNotice) {
+func (t *takenNumbers) put(number uint64, result notice) {
 	if len(t.order) >= rememberTaken {
 		delete(t.results, t.order[0])
 		t.order = t.order[1:]
@@ -95,15 +103,28 @@ func (t *takenNumbers) put(number uint64, result exchangeNotice) {
 	t.order = append(t.order, number)
 }
 
-// newExchange numbers its messages from the time on, so that a later process of the node repeats none.
-func newExchange(node string, now time.Time) *exchange {
-	return &exchange{node: node, down: func() []string { return nil }, number: uint64(now.UnixNano()), wake: make(chan struct{}, 1), signed: make(chan struct{}, 1),
-		sessions: map[*session]bool{}, others: map[string]clientList{}, asked: map[uint64]chan exchangeNotice{}, taken: map[string]*takenNumbers{}}
+// self stands for this node where the answers to a message are awaited.
+const self membership.NodeID = 0
+
+// New returns a bus that takes the notices of other members from now on.
+func New(cfg Config) *Bus {
+	x := &Bus{cfg: cfg, wake: make(chan struct{}, 1), signed: make(chan struct{}, 1),
+		sessions: map[*session]bool{}, others: map[string]clientList{}, taken: map[string]*takenNumbers{}}
+	peer.Handle(cfg.Peers, transport.MaxClient, x.take, peer.KindMessage, peer.KindTaken, peer.KindClients)
+	return x
 }
 
-// open signs a client on. It gets ordered messages that are sent after the entry with the index.
-func (x *exchange) open(c api.Client, index uint64) (messages <-chan api.Message, sign func()) {
-	c.Node = x.node
+// SignedOn gets a value when a client has signed on at this node. It is for one receiver.
+func (x *Bus) SignedOn() <-chan struct{} { return x.signed }
+
+func (x *Bus) online() []Member {
+	list, _ := x.cfg.Members()
+	return list
+}
+
+// SignOn signs a client on. It gets ordered messages that are sent after the entry with the index.
+func (x *Bus) SignOn(c api.Client, index uint64) (messages <-chan api.Message, sign func()) {
+	c.Node = x.cfg.Node
 	s := &session{client: c, after: index, messages: make(chan api.Message, clientQueue)}
 	x.mu.Lock()
 	x.sessions[s] = true
@@ -130,7 +151,7 @@ func (x *exchange) open(c api.Client, index uint64) (messages <-chan api.Message
 }
 
 // changed tells those who follow of clients that came and went.
-func (x *exchange) changed(came, went []api.Client) {
+func (x *Bus) changed(came, went []api.Client) {
 	var events []api.Event
 	for i, list := range [][]api.Client{came, went} {
 		for _, c := range list {
@@ -144,12 +165,12 @@ func (x *exchange) changed(came, went []api.Client) {
 		}
 	}
 	if len(events) > 0 {
-		x.tell(events)
+		x.cfg.Publish(events)
 	}
 }
 
 // expire forgets the clients of nodes that are not heard any more.
-func (x *exchange) expire(now time.Time) {
+func (x *Bus) expire(now time.Time) {
 	var went []api.Client
 	x.mu.Lock()
 	for node, l := range x.others {
@@ -163,8 +184,8 @@ func (x *exchange) expire(now time.Time) {
 	x.changed(nil, went)
 }
 
-// own lists the clients of this node.
-func (x *exchange) own() (list []api.Client) {
+// Own lists the clients of this node.
+func (x *Bus) Own() (list []api.Client) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for s := range x.sessions {
@@ -178,9 +199,9 @@ func compareClients(a, b api.Client) int {
 	return cmp.Or(cmp.Compare(a.Node, b.Node), a.Since.Compare(b.Since), cmp.Compare(a.PID, b.PID), cmp.Compare(a.Name, b.Name))
 }
 
-// clients lists those of all nodes.
-func (x *exchange) clients() []api.Client {
-	list := append([]api.Client{}, x.own()...)
+// Clients lists those of all nodes.
+func (x *Bus) Clients() []api.Client {
+	list := append([]api.Client{}, x.Own()...)
 	x.mu.Lock()
 	for _, l := range x.others {
 		list = append(list, l.list...)
@@ -191,7 +212,7 @@ func (x *exchange) clients() []api.Client {
 }
 
 // deliver puts messages into the queues of the clients of their name, in order.
-func (x *exchange) deliver(name string, list []api.Message, index uint64) (clients, full int) {
+func (x *Bus) deliver(name string, list []api.Message, index uint64) (clients, full int) {
 	for s := range x.sessions {
 		if s.client.Name != name || index > 0 && index <= s.after {
 			continue
@@ -208,7 +229,7 @@ func (x *exchange) deliver(name string, list []api.Message, index uint64) (clien
 	return clients, full
 }
 
-func messagesOf(n *exchangeNotice, index uint64) (list []api.Message) {
+func messagesOf(n *notice, index uint64) (list []api.Message) {
 	for _, text := range n.Texts {
 		list = append(list, api.Message{Name: n.Name, Node: n.Node, User: n.User, Text: text, Index: index})
 	}
@@ -216,42 +237,35 @@ func messagesOf(n *exchangeNotice, index uint64) (list []api.Message) {
 }
 
 // once delivers what was not delivered before, and returns the answer for the sender.
-func (x *exchange) once(n *exchangeNotice, index uint64) exchangeNotice {
+func (x *Bus) once(n *notice, index uint64) notice {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	t := x.taken[n.Node]
 	if t == nil {
-		t = &takenNumbers{results: map[uint64]exchangeNotice{}}
+		t = &takenNumbers{results: map[uint64]notice{}}
 		x.taken[n.Node] = t
 	}
 	if a, done := t.results[n.Number]; done {
 		return a
 	}
-	a := exchangeNotice{Kind: noticeTaken, Node: x.node, Number: n.Number}
+	a := notice{Kind: peer.KindTaken, Node: x.cfg.Node, Number: n.Number}
 	a.Clients, a.Full = x.deliver(n.Name, messagesOf(n, index), index)
 	t.put(n.Number, a)
 	return a
 }
 
-// take takes a notice of another node; false = it is another kind of notice. It does not wait.
-func (x *exchange) take(from membership.NodeID, payload []byte) bool {
-	if kind := kindOf(payload); kind != noticeMessage && kind != noticeTaken && kind != noticeClients {
-		return false
-	}
-	var n exchangeNotice
-	if cbor.Unmarshal(payload, &n) != nil {
-		return true
-	}
+// take takes a notice of another node. It does not wait.
+func (x *Bus) take(_ context.Context, from membership.NodeID, n *notice) {
 	// A member speaks for itself alone.
-	if !slices.Contains(x.members(), exchangeMember{from, n.Node}) {
-		return true
+	if !slices.Contains(x.online(), Member{from, n.Node}) {
+		return
 	}
 	switch n.Kind {
-	case noticeMessage:
+	case peer.KindMessage:
 		if n.Ordered { // asked for again: it may not have been applied here yet
 			x.mu.Lock()
 			t := x.taken[n.Node]
-			var a exchangeNotice
+			var a notice
 			done := false
 			if t != nil {
 				a, done = t.results[n.Number]
@@ -260,13 +274,13 @@ func (x *exchange) take(from membership.NodeID, payload []byte) bool {
 			if done {
 				x.answer(from, &a)
 			}
-			return true
+			return
 		}
-		a := x.once(&n, 0)
+		a := x.once(n, 0)
 		x.answer(from, &a)
-	case noticeTaken:
-		x.answered(&n)
-	case noticeClients:
+	case peer.KindTaken:
+		x.answered(from, n)
+	case peer.KindClients:
 		x.mu.Lock()
 		old := x.others[n.Node]
 		x.others[n.Node] = clientList{n.List, time.Now()}
@@ -277,44 +291,36 @@ func (x *exchange) take(from membership.NodeID, payload []byte) bool {
 			})
 		}
 		x.changed(without(n.List, old.list), without(old.list, n.List))
-	}
-	return true
-}
-
-func (x *exchange) answered(n *exchangeNotice) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if ch := x.asked[n.Number]; ch != nil {
-		select {
-		case ch <- *n:
-		default: // repeated
-		}
+	default:
+		// New asks for no other kind.
 	}
 }
 
-func (x *exchange) answer(to membership.NodeID, a *exchangeNotice) {
-	if payload, err := cbor.Marshal(a); err == nil {
-		_ = x.send(to, payload) // where it is lost the sender asks again
-	}
+func (x *Bus) answered(from membership.NodeID, n *notice) {
+	x.cfg.Peers.Deliver(peer.ID{Peer: from, Kind: peer.KindTaken, Number: n.Number}, n)
 }
 
-// ordered takes messages that came by the log, on each node in the same order.
-func (x *exchange) ordered(list []command.Applied, wall time.Time) {
+func (x *Bus) answer(to membership.NodeID, a *notice) {
+	_ = x.cfg.Peers.Notify(to, a) // where it is lost the sender asks again
+}
+
+// Ordered takes messages that came by the log, on each node in the same order.
+func (x *Bus) Ordered(list []command.Applied, wall time.Time) {
 	for i := range list {
 		m := list[i].Entry.Message
-		n := exchangeNotice{Node: list[i].Entry.Origin, Number: m.Number, Name: m.Name, User: m.User, Texts: m.Texts}
-		if m.Node != "" && m.Node != x.node {
+		n := notice{Node: list[i].Entry.Origin, Number: m.Number, Name: m.Name, User: m.User, Texts: m.Texts}
+		if m.Node != "" && m.Node != x.cfg.Node {
 			continue
 		}
 		a := x.once(&n, list[i].Index)
-		if n.Node == x.node {
-			x.answered(&a)
+		if n.Node == x.cfg.Node {
+			x.answered(self, &a)
 			continue
 		}
 		if wall.Sub(time.UnixMilli(list[i].Entry.Time)).Abs() > lateMessage {
 			continue
 		}
-		for _, member := range x.members() {
+		for _, member := range x.online() {
 			if member.Name == n.Node {
 				x.answer(member.ID, &a)
 			}
@@ -323,89 +329,65 @@ func (x *exchange) ordered(list []command.Applied, wall time.Time) {
 }
 
 // Send hands messages to the clients of a name and waits until all nodes have answered, or ctx ends. propose is for ordered ones.
-func (x *exchange) Send(ctx context.Context, o *api.Send, user string, propose func(m *command.Message) (uint64, error)) (*api.Delivery, error) {
-	members := x.members()
-	answers := make(chan exchangeNotice, len(members)+8)
-	x.mu.Lock()
-	x.number++
-	number := x.number
-	x.asked[number] = answers
-	x.mu.Unlock()
-	defer func() {
-		x.mu.Lock()
-		delete(x.asked, number)
-		x.mu.Unlock()
-	}()
-	n := exchangeNotice{Kind: noticeMessage, Node: x.node, Number: number, Name: o.Name, User: user, Texts: o.Texts}
+func (x *Bus) Send(ctx context.Context, o *api.Send, user string, propose func(m *command.Message) (uint64, error)) (*api.Delivery, error) {
+	members, down := x.cfg.Members()
+	n := notice{Kind: peer.KindMessage, Node: x.cfg.Node, Number: x.cfg.Peers.NextNumber(), Name: o.Name, User: user, Texts: o.Texts}
 	out := &api.Delivery{Nodes: []api.NodeDelivery{}}
-	for _, name := range x.down() {
+	for _, name := range down {
 		if o.Node == "" || o.Node == name {
 			out.Nodes = append(out.Nodes, api.NodeDelivery{Node: name, Problem: "the node is down"})
 		}
 	}
-	waiting := map[string]membership.NodeID{}
-	for _, m := range members {
+	calls := map[Member]*peer.Call[*notice]{}
+	for _, m := range append(members, Member{self, x.cfg.Node}) {
 		if o.Node == "" || o.Node == m.Name {
-			waiting[m.Name] = m.ID
+			calls[m] = peer.Open[*notice](x.cfg.Peers, peer.ID{Peer: m.ID, Kind: peer.KindTaken, Number: n.Number})
+			defer calls[m].Close()
 		}
 	}
-	here := o.Node == "" || o.Node == x.node
 	if o.Ordered {
-		index, err := propose(&command.Message{Name: o.Name, Node: o.Node, User: user, Texts: o.Texts, Number: number})
+		index, err := propose(&command.Message{Name: o.Name, Node: o.Node, User: user, Texts: o.Texts, Number: n.Number})
 		if err != nil {
 			return nil, err
 		}
 		out.Index, n.Ordered, n.Texts = index, true, nil
-		if here {
-			waiting[x.node] = 0
-		}
-	} else if here {
+	} else if o.Node == "" || o.Node == x.cfg.Node {
 		a := x.once(&n, 0)
-		answers <- a
-		waiting[x.node] = 0
+		x.answered(self, &a)
 	}
-	payload, err := cbor.Marshal(&n)
-	if err != nil {
-		return nil, err
+	results := make(chan api.NodeDelivery)
+	for m, call := range calls {
+		go func() { results <- x.await(ctx, m, call, &n) }()
 	}
-	sends := func() {
-		for name, id := range waiting {
-			if name != x.node {
-				x.send(id, payload) // one that it does not reach is asked again
-			}
-		}
-	}
-	if !o.Ordered {
-		sends()
-	}
-	again := time.NewTicker(resendAfter)
-	defer again.Stop()
-	for len(waiting) > 0 {
-		select {
-		case a := <-answers:
-			if _, is := waiting[a.Node]; is {
-				delete(waiting, a.Node)
-				d := api.NodeDelivery{Node: a.Node, Clients: a.Clients}
-				if a.Full > 0 {
-					d.Problem = fmt.Sprintf("%d clients do not read their messages", a.Full)
-				}
-				out.Nodes = append(out.Nodes, d)
-			}
-		case <-again.C:
-			sends()
-		case <-ctx.Done():
-			for name := range waiting {
-				out.Nodes = append(out.Nodes, api.NodeDelivery{Node: name, Problem: "no answer in time: it may have come or not"})
-			}
-			clear(waiting)
-		}
+	for range calls {
+		out.Nodes = append(out.Nodes, <-results)
 	}
 	slices.SortFunc(out.Nodes, func(a, b api.NodeDelivery) int { return cmp.Compare(a.Node, b.Node) })
 	return out, nil
 }
 
+// await asks a node until it says what came of a message there, or ctx ends.
+func (x *Bus) await(ctx context.Context, m Member, call *peer.Call[*notice], n *notice) api.NodeDelivery {
+	byLog := n.Ordered // the log brings the message, and the node answers unasked
+	a, err := call.Ask(ctx, peer.Retry{First: resendAfter, Max: resendAfter}, func() error {
+		if m.ID == self || byLog {
+			byLog = false
+			return nil
+		}
+		return x.cfg.Peers.Notify(m.ID, n)
+	})
+	if err != nil {
+		return api.NodeDelivery{Node: m.Name, Problem: "no answer in time: it may have come or not"}
+	}
+	d := api.NodeDelivery{Node: m.Name, Clients: a.Clients}
+	if a.Full > 0 {
+		d.Problem = fmt.Sprintf("%d clients do not read their messages", a.Full)
+	}
+	return d
+}
+
 // Run tells other nodes the clients of this one, until ctx ends.
-func (x *exchange) Run(ctx context.Context) {
+func (x *Bus) Run(ctx context.Context) {
 	var repeat, pause <-chan time.Time
 	pending := false
 	round := time.NewTicker(clientsRepeat)
@@ -429,20 +411,17 @@ func (x *exchange) Run(ctx context.Context) {
 			}
 		}
 		pending, repeat = false, nil
-		list := x.own()
+		list := x.Own()
 		if len(list) > 0 {
 			repeat = time.After(clientsRepeat)
 		}
 		pause = time.After(clientsPause)
-		if !x.level2() {
+		if !x.cfg.Level2() {
 			continue
 		}
-		payload, err := cbor.Marshal(&exchangeNotice{Kind: noticeClients, Node: x.node, List: list[:min(len(list), maxTold)]})
-		if err != nil {
-			continue
-		}
-		for _, m := range x.members() {
-			x.send(m.ID, payload)
+		n := &notice{Kind: peer.KindClients, Node: x.cfg.Node, List: list[:min(len(list), maxListed)]}
+		for _, m := range x.online() {
+			_ = x.cfg.Peers.Notify(m.ID, n) // the list is repeated
 		}
 	}
 }

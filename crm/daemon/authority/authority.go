@@ -1,7 +1,11 @@
-package daemon
+// Package authority takes care of a node's certificates and of the cluster's CA key: it gives the key to the voters,
+// renews certificates, and replaces the CA. Since certificates go by the time, it also compares the members' clocks.
+// It works in rounds that its owner calls, and sends only notices that a later round would send again.
+package authority
 
 import (
 	"bytes"
+	"context"
 	"crypto/ecdsa"
 	"crypto/rand"
 	"crypto/x509"
@@ -13,73 +17,51 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fxamacker/cbor/v2"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/quorate/quorate/crm/daemon/peer"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/transport/keyring"
-)
-
-// noticeKind says what a notice is. The list is append-only.
-type noticeKind uint8
-
-const (
-	noticeClock        noticeKind = 1  // Wall: what the sender's clock shows
-	noticeAuthority    noticeKind = 2  // Certificate, Key: the cluster's CA, for a voter
-	noticeHave         noticeKind = 3  // the sender has the CA key on its disk
-	noticeRenew        noticeKind = 4  // the sender asks for new certificates for its key
-	noticeCertificates noticeKind = 5  // Server, Client: the new certificates
-	noticeRun          noticeKind = 6  // a handNotice: the receiver is asked to run an operation by hand
-	noticeRan          noticeKind = 7  // a handNotice: what came of it
-	noticeDeferred     noticeKind = 8  // a deferredNotice: what the leader does not begin yet
-	noticeMessage      noticeKind = 9  // an exchangeNotice: messages for clients
-	noticeTaken        noticeKind = 10 // an exchangeNotice: how many clients took them
-	noticeClients      noticeKind = 11 // an exchangeNotice: the clients of the sender
-	noticePast         noticeKind = 12 // a pastNotice: the receiver is asked for its decisions, or answers
-	noticeNext         noticeKind = 13 // Certificate, Key: the CA that the cluster will have if it agrees, for a voter
 )
 
 // notice is a message between two members about clocks, keys and certificates. It goes over a stream, so the
 // sender is known and nobody else reads it. None is needed for anything else to go on: what gets lost is sent
 // again by a later round.
 type notice struct {
-	Kind        noticeKind `cbor:"1,keyasint"`
-	Wall        int64      `cbor:"2,keyasint,omitempty"` // milliseconds since 1970
-	Certificate []byte     `cbor:"3,keyasint,omitempty"` // DER
-	Key         []byte     `cbor:"4,keyasint,omitempty"` // PKCS #8
-	Server      []byte     `cbor:"5,keyasint,omitempty"` // DER
-	Client      []byte     `cbor:"6,keyasint,omitempty"`
+	Kind        peer.Kind `cbor:"1,keyasint"`
+	Wall        int64     `cbor:"2,keyasint,omitempty"` // milliseconds since 1970
+	Certificate []byte    `cbor:"3,keyasint,omitempty"` // DER
+	Key         []byte    `cbor:"4,keyasint,omitempty"` // PKCS #8
+	Server      []byte    `cbor:"5,keyasint,omitempty"` // DER
+	Client      []byte    `cbor:"6,keyasint,omitempty"`
 }
-
-// maxNotice bounds a notice in bytes; the largest has two certificates of less than 1 KiB.
-const maxNotice = 32 << 10
 
 // Rounds of the authority.
 const (
-	// roundTime is the time between two rounds.
-	roundTime = time.Minute
+	// RoundTime is the time between two rounds.
+	RoundTime = time.Minute
 	// keepTime is how long a node without a vote keeps the CA key. One that is stopped, or was started just now, has no vote either, and will vote
 	// again: were all nodes restarted at once and each left the key to the others, nobody would have it in the end.
 	keepTime = 10 * time.Minute
-	// clockAlarm is the difference of two clocks from which on it is called an alarm. Rules with dates, times of
+	// ClockAlarm is the difference of two clocks from which on it is called an alarm. Rules with dates, times of
 	// the history and of tokens go by these clocks.
-	clockAlarm = 2 * time.Second
+	ClockAlarm = 2 * time.Second
 )
 
-// peers is what the authority needs to know of the others in one round.
-type peers struct {
-	voters    []membership.NodeID
-	keys      map[membership.NodeID][]byte // public keys of the members (SubjectPublicKeyInfo)
-	connected []membership.NodeID          // in order
-	cas       [][]byte                     // that the cluster trusts, newest first; none = not known
-	rotation  *command.Rotation            // the newest wish for new keys
+// Peers is what the authority needs to know of the others in one round.
+type Peers struct {
+	Voters    []membership.NodeID
+	Keys      map[membership.NodeID][]byte // public keys of the members (SubjectPublicKeyInfo)
+	Connected []membership.NodeID          // in order
+	CAs       [][]byte                     // that the cluster trusts, newest first; none = not known
+	Rotation  *command.Rotation            // the newest wish for new keys
 }
 
-// authority takes care of this node's certificates and of the cluster's CA key: a holder of the key gives it to
+// Authority takes care of this node's certificates and of the cluster's CA key: a holder of the key gives it to
 // each voter, and issues new certificates for keys in the member list to members that ask. Its methods may be
 // called by several goroutines.
-type authority struct {
+type Authority struct {
 	self membership.NodeID
 	keys *keyring.Folder
 	log  hclog.Logger
@@ -93,7 +75,7 @@ type authority struct {
 	mu       sync.Mutex // guards what follows
 	id       keyring.Node
 	ca       *keyring.CA // nil = this node does not have the key
-	known    peers
+	known    Peers
 	has      map[membership.NodeID]bool      // members that said that they have the key
 	next     int                             // whom to ask for certificates
 	shown    map[membership.NodeID]time.Time // when a member was told this node's clock
@@ -105,31 +87,57 @@ type authority struct {
 	lacking  time.Time                  // since when it votes without the CA key; zero = it does not
 }
 
-func newAuthority(id *keyring.Node, keys *keyring.Folder, log hclog.Logger) (*authority, error) {
-	a := &authority{self: id.ID, keys: keys, log: log, id: *id, has: map[membership.NodeID]bool{},
+// Config of an Authority. Its functions are called while a lock is held, so they must not call back.
+type Config struct {
+	Node  *keyring.Node
+	Keys  *keyring.Folder
+	Peers *peer.Endpoint
+	Log   hclog.Logger
+	// Show has new connections show these certificates.
+	Show func(*keyring.Node)
+	// Note writes an audit record.
+	Note func(event string, data map[string]any)
+	// Propose tells the cluster of a new CA, without waiting.
+	Propose func(*command.Authority)
+}
+
+// New loads the CA key if this node has it, and takes the notices of other members from now on.
+func New(cfg Config) (*Authority, error) {
+	a := &Authority{self: cfg.Node.ID, keys: cfg.Keys, log: cfg.Log, id: *cfg.Node, has: map[membership.NodeID]bool{},
 		shown: map[membership.NodeID]time.Time{}, offsets: map[membership.NodeID]time.Duration{}, alarmed: map[membership.NodeID]bool{},
-		note: func(string, map[string]any) {}, show: func(*keyring.Node) {}, propose: func(*command.Authority) {}}
+		note: cfg.Note, show: cfg.Show, propose: cfg.Propose}
+	a.send = func(to membership.NodeID, n *notice) error { return cfg.Peers.Notify(to, n) }
 	var err error
-	if a.ca, err = keys.LoadCA(); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if a.ca, err = cfg.Keys.LoadCA(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+	take := func(_ context.Context, from membership.NodeID, n *notice) { a.take(from, n, time.Now()) }
+	peer.Handle(cfg.Peers, peer.MaxNotice, take,
+		peer.KindClock, peer.KindAuthority, peer.KindHave, peer.KindRenew, peer.KindCertificates, peer.KindNext)
 	return a, nil
 }
 
-// authority returns the CA, nil where this node does not have its key.
-func (a *authority) authority() *keyring.CA {
+// Identity returns the CA, nil where this node does not have its key, and the node's keys and certificates of now.
+func (a *Authority) Identity() (*keyring.CA, keyring.Node) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.ca, a.id
+}
+
+// CA returns the CA, nil where this node does not have its key.
+func (a *Authority) CA() *keyring.CA {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.ca
 }
 
-// round does what is due at now.
-func (a *authority) round(now time.Time, p peers) {
+// Round does what is due at now.
+func (a *Authority) Round(now time.Time, p Peers) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.known = p
 	for id := range a.has {
-		if !slices.Contains(p.connected, id) || !slices.Contains(p.voters, id) {
+		if !slices.Contains(p.Connected, id) || !slices.Contains(p.Voters, id) {
 			delete(a.has, id) // it may come back with an empty disk, or give the key away
 		}
 	}
@@ -142,16 +150,16 @@ func (a *authority) round(now time.Time, p peers) {
 
 // showClock tells members what this node's clock shows: new ones at once, and others with the regular rounds. Each member that comes or goes
 // asks for a round on all nodes, and a notice from each to each would hold up the failover.
-func (a *authority) showClock(now time.Time, p peers) {
-	for _, id := range p.connected {
-		if now.Sub(a.shown[id]).Abs() >= roundTime/2 && a.send(id, &notice{Kind: noticeClock, Wall: now.UnixMilli()}) == nil {
+func (a *Authority) showClock(now time.Time, p Peers) {
+	for _, id := range p.Connected {
+		if now.Sub(a.shown[id]).Abs() >= RoundTime/2 && a.send(id, &notice{Kind: peer.KindClock, Wall: now.UnixMilli()}) == nil {
 			a.shown[id] = now
 		}
 	}
 }
 
-// met says that a member has a new process, which knows nothing of this node's clock.
-func (a *authority) met(id membership.NodeID) {
+// Met says that a member has a new process, which knows nothing of this node's clock.
+func (a *Authority) Met(id membership.NodeID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.shown, id)
@@ -170,16 +178,16 @@ func since(began time.Time, so bool, now time.Time) time.Time {
 
 // spread gives the CA key to voters that do not have it. A node that does not vote any more gives it away and keeps
 // none, once a voter has said that it is on its disk, and a while has passed.
-func (a *authority) spread(now time.Time, p peers) {
-	votes := slices.Contains(p.voters, a.self)
-	a.mute = since(a.mute, len(p.voters) > 0 && !votes, now)
+func (a *Authority) spread(now time.Time, p Peers) {
+	votes := slices.Contains(p.Voters, a.self)
+	a.mute = since(a.mute, len(p.Voters) > 0 && !votes, now)
 	a.lacking = since(a.lacking, votes && a.ca == nil, now)
 	if a.ca == nil || !a.newest() {
 		return
 	}
 	safe := false
-	for _, id := range p.voters {
-		if id == a.self || !slices.Contains(p.connected, id) {
+	for _, id := range p.Voters {
+		if id == a.self || !slices.Contains(p.Connected, id) {
 			continue
 		}
 		if a.has[id] {
@@ -191,7 +199,7 @@ func (a *authority) spread(now time.Time, p peers) {
 			a.log.Error("encode the CA key", "error", err)
 			return
 		}
-		a.tell(id, &notice{Kind: noticeAuthority, Certificate: a.ca.Certificate(), Key: key})
+		a.tell(id, &notice{Kind: peer.KindAuthority, Certificate: a.ca.Certificate(), Key: key})
 		clear(key)
 	}
 	if safe && !a.mute.IsZero() && now.Sub(a.mute) >= keepTime {
@@ -206,7 +214,7 @@ func (a *authority) spread(now time.Time, p peers) {
 }
 
 // renew gets new certificates when two thirds of the life of the present ones are over.
-func (a *authority) renew(now time.Time, p peers) {
+func (a *Authority) renew(now time.Time, p Peers) {
 	at, err := renewAt(&a.id)
 	if err != nil || now.Before(at) && !a.outdated(p) {
 		a.problem = ""
@@ -225,8 +233,8 @@ func (a *authority) renew(now time.Time, p peers) {
 		return
 	}
 	var voters []membership.NodeID
-	for _, id := range p.voters {
-		if slices.Contains(p.connected, id) {
+	for _, id := range p.Voters {
+		if slices.Contains(p.Connected, id) {
 			voters = append(voters, id)
 		}
 	}
@@ -238,7 +246,7 @@ func (a *authority) renew(now time.Time, p peers) {
 	to := voters[a.next%len(voters)]
 	a.next++
 	a.problem = "new certificates were asked for and have not come yet"
-	a.tell(to, &notice{Kind: noticeRenew})
+	a.tell(to, &notice{Kind: peer.KindRenew})
 }
 
 // renewAt is when the first of a node's certificates is to be renewed.
@@ -257,7 +265,7 @@ func renewAt(id *keyring.Node) (time.Time, error) {
 }
 
 // install saves and shows new certificates of this node. The caller holds mu.
-func (a *authority) install(certs keyring.Certificates, now time.Time) error {
+func (a *Authority) install(certs keyring.Certificates, now time.Time) error {
 	next := a.id
 	next.Certificates = certs
 	if err := next.Check(); err != nil {
@@ -285,43 +293,34 @@ func (a *authority) install(certs keyring.Certificates, now time.Time) error {
 }
 
 // tell sends a notice; what cannot be sent is sent by a later round.
-func (a *authority) tell(to membership.NodeID, n *notice) {
+func (a *Authority) tell(to membership.NodeID, n *notice) {
 	if err := a.send(to, n); err != nil {
 		a.log.Debug("notice to a member", "peer", int(to), "kind", int(n.Kind), "error", err)
 	}
 }
 
 // take handles a notice that came from a member at now.
-func (a *authority) take(from membership.NodeID, payload []byte, now time.Time) {
-	var n notice
-	if len(payload) > maxNotice {
-		a.log.Warn("notice of a member is too long", "peer", int(from), "bytes", len(payload))
-		return
-	}
-	if err := cbor.Unmarshal(payload, &n); err != nil {
-		a.log.Warn("malformed notice of a member", "peer", int(from), "error", err)
-		return
-	}
+func (a *Authority) take(from membership.NodeID, n *notice, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var err error
 	switch n.Kind {
-	case noticeClock:
+	case peer.KindClock:
 		a.clock(from, time.UnixMilli(n.Wall).Sub(now))
-	case noticeNext:
-		err = a.keep(&n)
-	case noticeAuthority:
-		if err = a.receive(&n); err == nil {
-			a.tell(from, &notice{Kind: noticeHave})
+	case peer.KindNext:
+		err = a.keep(n)
+	case peer.KindAuthority:
+		if err = a.receive(n); err == nil {
+			a.tell(from, &notice{Kind: peer.KindHave})
 		}
-	case noticeHave:
+	case peer.KindHave:
 		a.has[from] = true
-	case noticeRenew:
+	case peer.KindRenew:
 		err = a.issue(from, now)
-	case noticeCertificates:
+	case peer.KindCertificates:
 		err = a.install(keyring.Certificates{Server: n.Server, Client: n.Client}, now)
 	default:
-		a.log.Debug("notice of a newer build", "peer", int(from), "kind", int(n.Kind))
+		// New asks for no other kind.
 	}
 	if err != nil {
 		a.log.Warn("notice of a member", "peer", int(from), "kind", int(n.Kind), "error", err)
@@ -330,9 +329,9 @@ func (a *authority) take(from membership.NodeID, payload []byte, now time.Time) 
 
 // clock remembers how far a peer's clock is ahead of this one. The way of the notice counts as well, which is
 // milliseconds.
-func (a *authority) clock(from membership.NodeID, ahead time.Duration) {
+func (a *Authority) clock(from membership.NodeID, ahead time.Duration) {
 	a.offsets[from] = ahead
-	far := ahead.Abs() >= clockAlarm
+	far := ahead.Abs() >= ClockAlarm
 	if far && !a.alarmed[from] {
 		a.log.Warn("the clocks of two nodes differ: set them by the network (chronyd or systemd-timesyncd)", "peer", int(from), "ahead", ahead.Round(time.Millisecond))
 	}
@@ -340,7 +339,7 @@ func (a *authority) clock(from membership.NodeID, ahead time.Duration) {
 }
 
 // receive takes the CA key of the cluster from another member.
-func (a *authority) receive(n *notice) error {
+func (a *Authority) receive(n *notice) error {
 	parsed, err := x509.ParsePKCS8PrivateKey(n.Key)
 	clear(n.Key)
 	key, ok := parsed.(*ecdsa.PrivateKey)
@@ -366,11 +365,11 @@ func (a *authority) receive(n *notice) error {
 }
 
 // issue makes new certificates for a member's key as the member list has it.
-func (a *authority) issue(to membership.NodeID, now time.Time) error {
+func (a *Authority) issue(to membership.NodeID, now time.Time) error {
 	if a.ca == nil || !a.newest() {
 		return nil // the asker tries the next voter
 	}
-	spki, ok := a.known.keys[to]
+	spki, ok := a.known.Keys[to]
 	if !ok {
 		return fmt.Errorf("node %d asks for certificates but is no member", to)
 	}
@@ -387,12 +386,12 @@ func (a *authority) issue(to membership.NodeID, now time.Time) error {
 		return err
 	}
 	a.note("certificate-issued", map[string]any{"node_id": int(to)})
-	a.tell(to, &notice{Kind: noticeCertificates, Server: certs.Server, Client: certs.Client})
+	a.tell(to, &notice{Kind: peer.KindCertificates, Server: certs.Server, Client: certs.Client})
 	return nil
 }
 
-// validity tells of this node's certificates: when they end and are to be renewed, and what keeps them from it.
-func (a *authority) validity() (ends, renew time.Time, problem string, holder bool) {
+// Validity tells of this node's certificates: when they end and are to be renewed, and what keeps them from it.
+func (a *Authority) Validity() (ends, renew time.Time, problem string, holder bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, der := range [][]byte{a.id.Server, a.id.Client} {
@@ -404,34 +403,21 @@ func (a *authority) validity() (ends, renew time.Time, problem string, holder bo
 	return ends, renew, a.problem, a.ca != nil
 }
 
-// keyless reports whether this node votes and nobody has given it the CA key for some rounds: perhaps nobody has it.
-func (a *authority) keyless(now time.Time) bool {
+// Keyless reports whether this node votes and nobody has given it the CA key for some rounds: perhaps nobody has it.
+func (a *Authority) Keyless(now time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.wants(now)
 }
 
-// wants is keyless for those that hold mu.
-func (a *authority) wants(now time.Time) bool {
-	return !a.lacking.IsZero() && now.Sub(a.lacking) > 3*roundTime
+// wants is Keyless for those that hold mu.
+func (a *Authority) wants(now time.Time) bool {
+	return !a.lacking.IsZero() && now.Sub(a.lacking) > 3*RoundTime
 }
 
-// clocks says how far the clocks of peers are ahead, of those that have told.
-func (a *authority) clocks() map[membership.NodeID]time.Duration {
+// Clocks says how far the clocks of peers are ahead, of those that have told.
+func (a *Authority) Clocks() map[membership.NodeID]time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return maps.Clone(a.offsets)
-}
-
-// kindOf returns the kind of a notice of any type; 0 = it has none.
-func kindOf(payload []byte) noticeKind {
-	// As members write it: a small map that begins with the key 1 and a small number (RFC 8949, appendix B).
-	if len(payload) > 2 && payload[0] > 0xa0 && payload[0] < 0xb8 && payload[1] == 1 && payload[2] < 24 {
-		return noticeKind(payload[2])
-	}
-	var k struct {
-		Kind noticeKind `cbor:"1,keyasint"`
-	}
-	_ = cbor.Unmarshal(payload, &k)
-	return k.Kind
 }
