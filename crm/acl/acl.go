@@ -95,6 +95,12 @@ type Policy struct {
 	ReadGroup  string   // one more such group, which the name service alone knows; "" = none
 	// Document has the roles, users and groups of the cluster; nil = there are none.
 	Document *cib.Document
+	// Literal judges a change by the objects that it names alone, as all nodes must do below feature level 4 when they
+	// apply it. Otherwise its effects count, too: see effects.go.
+	Literal bool
+	// Private tells which parameters agents take for passwords; nil = their names alone tell. Nodes that apply a change
+	// leave it nil, since their agents may differ.
+	Private cib.Private
 }
 
 // DeniedError refuses a request.
@@ -157,9 +163,24 @@ func (p *Policy) Acts(id Identity) bool {
 	return p.Admin(id) || slices.ContainsFunc(p.Grants(id), func(g Grant) bool { return !strings.HasSuffix(string(g.Verb), ":read") }) || len(p.permissions(id)) > 0
 }
 
-// Sees reports whether id may see passwords and keys that stand in the configuration: who writes it needs all of it.
+// Sees reports whether id may see all passwords and keys that stand in the configuration: who writes all of it does.
 func (p *Policy) Sees(id Identity) bool {
-	return p.Admin(id) || slices.ContainsFunc(p.Grants(id), func(g Grant) bool { return match(string(g.Verb), string(ConfigWrite)) })
+	return p.Admin(id) || allowed(p.Grants(id), Need{Verb: ConfigWrite})
+}
+
+// Writes returns a test for the objects that id may write, by kind and id as cib.Objects names them; nil = he may
+// write none. He sees the passwords in them.
+func (p *Policy) Writes(id Identity) func(kind, id string) bool {
+	grants := slices.DeleteFunc(p.Grants(id), func(g Grant) bool { return !match(string(g.Verb), string(ConfigWrite)) })
+	if len(grants) == 0 {
+		return nil
+	}
+	return func(kind, name string) bool {
+		if kind != cib.KindResource {
+			name = kind + ":" + name
+		}
+		return allowed(grants, Need{ConfigWrite, Object{name}})
+	}
 }
 
 // Reads reports whether permissions let id read a part of the configuration, or nothing yet.

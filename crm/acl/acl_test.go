@@ -40,6 +40,7 @@ acl_target otto operator
 acl_target fred fencer
 acl_target anna admin
 acl_target sven security
+acl_target aud auditor
 acl_target wilma web-ops
 acl_target walter web-admin
 acl_group ops operator
@@ -52,7 +53,7 @@ func user(name string) Identity { return Identity{UID: 1000, GID: 1000, User: na
 func TestAuthorize_EachVerbAsEachRole(t *testing.T) {
 	doc := document(t, cluster)
 	p := &Policy{Admins: []uint32{0}, ReadGroups: []uint32{90}, Document: doc}
-	who := map[string]Identity{"monitor": user("mona"), "operator": user("otto"), "fencer": user("fred"), "admin": user("anna"), "security": user("sven"),
+	who := map[string]Identity{"monitor": user("mona"), "operator": user("otto"), "fencer": user("fred"), "admin": user("anna"), "security": user("sven"), "auditor": user("aud"),
 		"reader": {UID: 1001, GID: 1001, Groups: []uint32{4, 90}}, "": {UID: 1002, GID: 1002, User: "nobody-special", GroupNames: []string{"users"}}}
 	if len(who) != len(cib.ShippedRoles)+1 {
 		t.Fatal("a shipped role is missing here")

@@ -50,7 +50,10 @@ func (p *Policy) judge(id Identity, d *Difference) (rule string, err error) {
 		}
 	}
 	if err == nil {
-		return rule, nil
+		err = p.judgeEffects(id, grants, d, d.After)
+		if err == nil {
+			return rule, nil
+		}
 	}
 	permissions := p.permissions(id)
 	if len(permissions) == 0 {
@@ -58,16 +61,19 @@ func (p *Policy) judge(id Identity, d *Difference) (rule string, err error) {
 	}
 	// What rights allow is taken as done, so that permissions answer for the rest.
 	before := d.Before
-	if len(refused) < len(d.Changes) {
-		var allowed []cib.Change
+	if len(refused) > 0 && len(refused) < len(d.Changes) {
+		var granted []cib.Change
 		for i := range d.Changes {
 			if !slices.Contains(refused, i) {
-				allowed = append(allowed, d.Changes[i])
+				granted = append(granted, d.Changes[i])
 			}
 		}
-		var applyErr error
-		if before, applyErr = cib.Apply(d.Before, allowed); applyErr != nil {
+		done, applyErr := cib.Apply(d.Before, granted)
+		if applyErr != nil {
 			return "", err
+		}
+		if p.judgeEffects(id, grants, d, done) == nil {
+			before = done
 		}
 	}
 	path, problem := mayChange(permissions, before, d.After)

@@ -56,8 +56,8 @@ type VerbInfo struct {
 
 // Verbs lists every verb. One without a row here is refused to everybody.
 var Verbs = []VerbInfo{
-	{StatusRead, "see the state of nodes, resources and links", "", "monitor reader operator fencer admin security"},
-	{ConfigRead, "see the configuration", "", "reader operator admin security"},
+	{StatusRead, "see the state of nodes, resources and links", "", "monitor reader operator fencer admin security auditor"},
+	{ConfigRead, "see the configuration", "", "reader operator admin security auditor"},
 	{ConfigWrite, "change the configuration", "resources, and KIND:ID of other objects", "admin"},
 	{ResourceStart, "start a resource", "resources", "operator admin"},
 	{ResourceStop, "stop a resource", "resources", "operator admin"},
@@ -82,12 +82,12 @@ var Verbs = []VerbInfo{
 	{ClusterRecover, "have the cluster go on without a majority", "", "admin"},
 	{ClusterInit, "make or join a cluster", "", ""},
 	{AgentRead, "read agents' metadata", "", "reader admin"},
-	{AgentConfigure, "configure what an agent does", "agents, such as ocf:heartbeat:*, and alert:PATH", "admin"},
+	{AgentConfigure, "configure what an agent does", "agents, such as ocf:heartbeat:*, and template:ID, alert:PATH, backup:PROGRAM", "admin"},
 	{AgentRun, "run an agent by hand", "resources", "admin"},
-	{AuditRead, "read the audit log", "", "security"},
+	{AuditRead, "read the audit log", "", "security auditor"},
 	{ClusterTrace, "see the messages between nodes", "", "admin"},
 	{ClientName, "use the name of a client", "name:NAME, or name:NAME@UNIT for a systemd service alone", ""},
-	{ACLRead, "see what others may do", "", "admin security"},
+	{ACLRead, "see what others may do", "", "admin security auditor"},
 	{ACLWrite, "change who may do what", "", "security"},
 }
 
@@ -106,6 +106,7 @@ var RoleHelp = map[string]string{
 	"fencer":   "has nodes fenced, and vouches that they are down",
 	"admin":    "everything but roles and tokens; whoever configures agents that run as root is root",
 	"security": "roles, join tokens, the audit log; no resources, but who gives roles can give himself any",
+	"auditor":  "reads the audit log, the configuration and who may do what; changes nothing",
 }
 
 // Help says what a verb is to do; "" = there is none.

@@ -21,7 +21,11 @@ const maxCheckProblems = 500
 //
 // Older forms are accepted as they are; see Upgrade.
 func Check(doc *Document) []Problem {
-	return check(doc, ShippedRoles)
+	problems := check(doc, ShippedRoles)
+	if p := CheckSize(doc); p != nil {
+		problems = append(problems, *p)
+	}
+	return problems
 }
 
 func check(doc *Document, shipped []string) []Problem {

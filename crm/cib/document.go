@@ -350,7 +350,7 @@ type ACLRight struct {
 
 // ShippedRoles are the roles that users and groups can have without a definition in the configuration. One of the same name
 // in the configuration counts instead. What each may is said by package acl.
-var ShippedRoles = []string{"monitor", "reader", "operator", "fencer", "admin", "security"}
+var ShippedRoles = []string{"monitor", "reader", "operator", "fencer", "admin", "security", "auditor"}
 
 // ACLUser is an acl_user of schemas before pacemaker-2.0.
 type ACLUser struct {

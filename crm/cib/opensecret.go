@@ -55,6 +55,9 @@ type Setting struct {
 	within [4]string // ids by which others can use it: of the pair, its set, its operation and the list of these
 }
 
+// Pair returns the id of the pair that holds the value; "" = it stands in none.
+func (s *Setting) Pair() string { return s.within[0] }
+
 // eachSetting visits all settings of an object.
 func eachSetting(o *Object, visit func(Setting)) {
 	look := func(s Setting, place string, parameter bool, sets ...AttributeSet) {
@@ -201,9 +204,20 @@ func (s *Secrets) index() {
 	})
 }
 
+// masked lists what is masked of an object: its open secrets, and texts beside its sets that hold one.
+func (s *Secrets) masked(o *Object) []Setting {
+	list := s.In(o)
+	eachText(o, func(x Setting) {
+		if Hides(x.Name, *x.Value) {
+			list = append(list, x)
+		}
+	})
+	return list
+}
+
 // Hide puts Hidden in place of the open secrets of an object.
 func (s *Secrets) Hide(o *Object) {
-	for _, x := range s.In(o) {
+	for _, x := range s.masked(o) {
 		*x.Value = Hidden
 	}
 }
@@ -211,12 +225,16 @@ func (s *Secrets) Hide(o *Object) {
 // Unhide puts the values of stored back into o where Hidden stands for them. It reports whether o has something else in place of a secret.
 func (s *Secrets) Unhide(o, stored *Object) (other bool) {
 	key := func(x Setting) [5]string { return [5]string{x.Owner, x.part, x.within[0], x.within[1], x.Name} }
+	each := func(o *Object, visit func(Setting)) {
+		eachSetting(o, visit)
+		eachText(o, visit)
+	}
 	values, secret := map[[5]string]string{}, map[[5]string]bool{}
-	eachSetting(stored, func(x Setting) { values[key(x)] = *x.Value })
-	for _, x := range s.In(stored) {
+	each(stored, func(x Setting) { values[key(x)] = *x.Value })
+	for _, x := range s.masked(stored) {
 		secret[key(x)] = true
 	}
-	eachSetting(o, func(x Setting) {
+	each(o, func(x Setting) {
 		// Also what is no secret now: its agent may not have answered when it was shown.
 		if value, ok := values[key(x)]; ok && *x.Value == Hidden {
 			*x.Value = value
@@ -236,16 +254,4 @@ func OpenSecrets(c *Configuration, private Private) (list []Setting) {
 		}
 	}
 	return list
-}
-
-// WithoutSecrets returns the document with Hidden in place of passwords and keys; a copy, unless there are none.
-func WithoutSecrets(doc *Document, private Private) *Document {
-	if doc == nil || len(OpenSecrets(&doc.Config, private)) == 0 {
-		return doc
-	}
-	out := doc.Clone()
-	for _, x := range OpenSecrets(&out.Config, private) {
-		*x.Value = Hidden
-	}
-	return out
 }

@@ -74,6 +74,9 @@ func initCluster(ctx context.Context, p Paths, r api.InitRequest, own opener, no
 		if doc, _, err = cibxml.Read(r.Config); err != nil {
 			return &server.StateError{Message: "initial configuration: " + err.Error()}
 		}
+		if p := cib.CheckSize(doc); p != nil {
+			return &server.StateError{Message: "initial configuration: " + p.String()}
+		}
 	}
 	ports := cib.PortSettings{}
 	if doc != nil {

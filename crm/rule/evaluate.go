@@ -86,6 +86,36 @@ type evaluation struct {
 	in  Input
 	now time.Time // whole seconds
 	res Result
+
+	nested int             // rules inside of others that were evaluated
+	known  map[placed]bool // their results, once there are more than fewNested
+}
+
+// placed is a rule at a depth. References make one rule a part of many others.
+type placed struct {
+	rule  *Rule
+	depth int
+}
+
+// fewNested is how many rules inside of others are evaluated before their results are kept. Usual rules need no table.
+const fewNested = 32
+
+// inner evaluates a rule inside of another one, and one that is shared only once.
+func (e *evaluation) inner(r *Rule, depth int) bool {
+	e.nested++
+	if e.nested <= fewNested {
+		return e.rule(r, depth)
+	}
+	pass, ok := e.known[placed{r, depth}]
+	if ok {
+		return pass
+	}
+	pass = e.rule(r, depth)
+	if e.known == nil {
+		e.known = map[placed]bool{}
+	}
+	e.known[placed{r, depth}] = pass
+	return pass
 }
 
 // fail records why a condition fails.
@@ -129,7 +159,7 @@ func (e *evaluation) rule(r *Rule, depth int) bool {
 func (e *evaluation) condition(c *Condition, parent string, depth int) bool {
 	switch {
 	case c.Rule != nil:
-		return e.rule(c.Rule, depth+1)
+		return e.inner(c.Rule, depth+1)
 	case c.Attribute != nil:
 		return e.attribute(c.Attribute)
 	case c.Date != nil:

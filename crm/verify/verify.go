@@ -51,6 +51,9 @@ type Input struct {
 // Problems returns what is wrong with a configuration. Errors are what should not be stored, warnings what may not
 // do what its author expects. The documents are not changed.
 func Problems(in Input) []cib.Problem {
+	if p := cib.CheckSize(in.After); p != nil && (in.Before == nil || cib.CheckSize(in.Before) == nil) {
+		return []cib.Problem{*p} // to look further may take all memory
+	}
 	known := make(map[string]bool)
 	before, found := in.Before, general(in.After)
 	if before == nil {

@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -93,83 +90,6 @@ func (s *Server) enter(r *http.Request, id acl.Identity, e api.Endpoint) (visibi
 	return seesAll, s.denied(err, e.Path)
 }
 
-// show reduces a state to what the caller of r may see.
-func (s *Server) show(r *http.Request, id acl.Identity, st *command.State) (*command.State, error) {
-	switch sightOf(r) {
-	case seesStatus:
-		return st.Status(), nil
-	case seesPart:
-		data, ok, err := s.policy(r.Context()).Filter(id, cibxml.Write(st.Document, cibxml.Options{NoDeclaration: true}))
-		if err != nil {
-			return nil, err
-		}
-		out := st.Status()
-		out.Document, out.Pending, out.Fencing = &cib.Document{}, nil, nil // they name what he may not see
-		if ok {
-			if out.Document, _, err = cibxml.Read(data); err != nil {
-				return nil, err
-			}
-		}
-		out.Objects = st.Objects.In(&out.Document.Config) // what he changes is based on these
-		return out, nil
-	}
-	if !s.policy(r.Context()).Sees(id) {
-		return withoutSecrets(st, s.private(r.Context())), nil
-	}
-	return st, nil
-}
-
-// withoutSecrets is the state for who may read the configuration, but not write it.
-func withoutSecrets(st *command.State, private cib.Private) *command.State {
-	out := *st
-	out.Document, out.Pending = cib.WithoutSecrets(st.Document, private), slices.Clone(st.Pending)
-	for i := range out.Pending {
-		p := &out.Pending[i]
-		agent := &cib.Resource{Class: p.Class, Provider: p.Provider, Type: p.Type}
-		p.Attributes = maps.Clone(p.Attributes)
-		for name, value := range p.Attributes {
-			if cib.Hides(name, value) || !strings.HasPrefix(name, "CRM_meta_") && private.Hides(agent, name, value) {
-				p.Attributes[name] = cib.Hidden
-			}
-		}
-	}
-	return &out
-}
-
-// xmlWithoutSecrets is withoutSecrets for a document as XML.
-func (s *Server) xmlWithoutSecrets(ctx context.Context, id acl.Identity, data []byte) ([]byte, error) {
-	if s.policy(ctx).Sees(id) {
-		return data, nil
-	}
-	doc, _, err := cibxml.Read(data)
-	if err != nil {
-		return nil, err
-	}
-	if out := cib.WithoutSecrets(doc, s.private(ctx)); out != doc {
-		data = cibxml.Write(out, cibxml.Options{})
-	}
-	return data, nil
-}
-
-// unhide lets an operator give orders to a resource or node whose password he sees as cib.Hidden. Any other value there is refused, the right
-// one too, so that he cannot try them out.
-func (s *Server) unhide(ctx context.Context, id acl.Identity, c *command.Config) error {
-	p := s.policy(ctx)
-	if c == nil || p.Document == nil || p.Sees(id) || p.Reads(id) {
-		return nil
-	}
-	secrets := cib.NewSecrets(&p.Document.Config, s.private(ctx))
-	for _, x := range c.Changes {
-		if x.Object == nil {
-			continue
-		}
-		if stored, ok := cib.FindObject(&p.Document.Config, x.Kind, x.ID); ok && secrets.Unhide(x.Object, &stored) {
-			return s.denied(&acl.DeniedError{Identity: id, Verb: acl.ConfigWrite, Object: acl.Object{x.ID}}, api.PathPropose)
-		}
-	}
-	return nil
-}
-
 // restore has the changes of somebody who sees a part of the configuration keep what he does not see.
 func restore(p *acl.Policy, id acl.Identity, st *command.State, c *command.Config) error {
 	after, err := cib.Apply(st.Document, c.Changes)
@@ -188,22 +108,6 @@ func restore(p *acl.Policy, id acl.Identity, st *command.State, c *command.Confi
 	return nil
 }
 
-// showCIB is show for the document as XML.
-func (s *Server) showCIB(r *http.Request, id acl.Identity, data []byte) ([]byte, error) {
-	if sightOf(r) == seesPart {
-		out, ok, err := s.policy(r.Context()).Filter(id, data)
-		if err == nil && !ok {
-			err = s.denied(&acl.DeniedError{Identity: id, Verb: acl.ConfigRead}, api.PathCIB)
-		}
-		return out, err
-	}
-	doc, _, err := cibxml.Read(data)
-	if err != nil {
-		return nil, err
-	}
-	return cibxml.Write(command.StatusDocument(doc), cibxml.Options{}), nil
-}
-
 // mayRun answers for an operation by hand. A configuration that comes with it may name any agent.
 func (s *Server) mayRun(ctx context.Context, id acl.Identity, req *api.RunRequest) error {
 	p := s.policy(ctx)
@@ -213,6 +117,19 @@ func (s *Server) mayRun(ctx context.Context, id acl.Identity, req *api.RunReques
 	}
 	if err != nil {
 		return s.denied(err, api.PathRun)
+	}
+	return nil
+}
+
+// mayDump answers for the data of a resource. A program that its configuration does not name may be that of other people's data.
+func (s *Server) mayDump(ctx context.Context, id acl.Identity, req *api.DumpRequest) error {
+	p := s.policy(ctx)
+	_, err := p.Authorize(id, acl.AgentRun, acl.Within(p.Document, req.Resource), nil)
+	if err == nil && (p.Document == nil || !acl.NamesBackupProgram(p.Document, req.Resource, req.Program)) {
+		_, err = p.Authorize(id, acl.AgentConfigure, acl.BackupProgram(req.Program), nil)
+	}
+	if err != nil {
+		return s.denied(err, api.PathDump)
 	}
 	return nil
 }
@@ -267,6 +184,9 @@ func (s *Server) access(w http.ResponseWriter, r *http.Request, id acl.Identity)
 		if a.Allowed = out.All; a.Allowed {
 			a.Rule = "root may do everything"
 		} else if p.Document != nil {
+			if s.readsAll(r.Context(), id) { // whether an XPath finds something would tell a masked value
+				p.Document = s.maskDocument(r.Context(), p.Document)
+			}
 			found, denied, err := p.Permits(id, who, verb == "write", object)
 			switch {
 			case err != nil:

@@ -22,7 +22,7 @@ const accessDoc = `<cib><configuration><crm_config/><nodes/><resources>
 <primitive id="web" class="ocf" provider="heartbeat" type="Dummy"><instance_attributes id="web-p"><nvpair id="web-p-1" name="password" value="hunter2"/><nvpair id="web-p-2" name="state" value="/run/web"/></instance_attributes></primitive>
 </resources><constraints/><acls>
 <acl_target id="u-monitor"><role id="monitor"/></acl_target><acl_target id="u-operator"><role id="operator"/></acl_target><acl_target id="u-fencer"><role id="fencer"/></acl_target>
-<acl_target id="u-admin"><role id="admin"/></acl_target><acl_target id="u-security"><role id="security"/></acl_target><acl_target id="u-reader"><role id="reader"/></acl_target>
+<acl_target id="u-admin"><role id="admin"/></acl_target><acl_target id="u-security"><role id="security"/></acl_target><acl_target id="u-auditor"><role id="auditor"/></acl_target><acl_target id="u-reader"><role id="reader"/></acl_target>
 </acls></configuration></cib>`
 
 // fixture is a server in front of a real state. Requests come with the identity that the kernel would give.
@@ -114,11 +114,11 @@ func callers() map[string]acl.Identity {
 // Who may use which endpoint stands here a second time, so that a change of either is seen. Root may use all of them.
 func TestAccess_EachEndpoint(t *testing.T) {
 	allowed := map[string]string{
-		api.PathState: "monitor reader operator fencer admin security", api.PathCIB: "monitor reader operator fencer admin security", api.PathEvents: "monitor reader operator fencer admin security",
-		api.PathLocal: "monitor reader operator fencer admin security", api.PathFigures: "monitor reader operator fencer admin security", api.PathToken: "security", api.PathAudits: "security", api.PathStop: "admin", api.PathRecover: "admin",
-		api.PathInit: "", api.PathJoin: "", api.PathMetadata: "reader admin", api.PathAgents: "reader admin", api.PathRun: "admin", api.PathAlert: "admin", api.PathDump: "admin", api.PathSecrets: "admin", api.PathBuilds: "reader operator admin security", api.PathDrill: "fencer admin",
-		api.PathRevision: "reader operator admin security", api.PathDecision: "reader operator admin security", api.PathInput: "reader operator admin security",
-		api.PathAccess:  "monitor reader operator fencer admin security nobody",
+		api.PathState: "monitor reader operator fencer admin security auditor", api.PathCIB: "monitor reader operator fencer admin security auditor", api.PathEvents: "monitor reader operator fencer admin security auditor",
+		api.PathLocal: "monitor reader operator fencer admin security auditor", api.PathFigures: "monitor reader operator fencer admin security auditor", api.PathToken: "security", api.PathAudits: "security auditor", api.PathStop: "admin", api.PathRecover: "admin",
+		api.PathInit: "", api.PathJoin: "", api.PathMetadata: "reader admin", api.PathAgents: "reader admin", api.PathRun: "admin", api.PathAlert: "admin", api.PathDump: "admin", api.PathSecrets: "admin", api.PathBuilds: "reader operator admin security auditor", api.PathDrill: "fencer admin",
+		api.PathRevision: "reader operator admin security auditor", api.PathDecision: "reader operator admin security auditor", api.PathInput: "reader operator admin security auditor",
+		api.PathAccess:  "monitor reader operator fencer admin security auditor nobody",
 		api.PathPropose: "", // see TestAccess_EachEntry
 	}
 	f := newFixture(t)
@@ -143,12 +143,12 @@ func TestAccess_EachEndpoint(t *testing.T) {
 		}
 	}
 	allowed2 := map[string]string{
-		api.PathCluster: "monitor reader operator fencer admin security", api.PathNodes: "monitor reader operator fencer admin security", api.PathLinks: "monitor reader operator fencer admin security",
-		api.PathResources: "monitor reader operator fencer admin security", api.PathFailures: "monitor reader operator fencer admin security", api.PathOperations: "monitor reader operator fencer admin security",
-		api.PathClients: "monitor reader operator fencer admin security", api.PathMessages: "", // see TestMessages
-		api.PathDecisions: "reader operator admin security", api.PathDefinition: "reader operator admin security", api.PathEvents2: "monitor reader operator fencer admin security",
-		api.PathAccess2: "monitor reader operator fencer admin security nobody", api.PathAgents2: "reader admin", api.PathMetadata2: "reader admin",
-		api.PathCertificates: "GET: admin security; POST: security", api.PathRevoke: "security", api.PathAudit: "security", api.PathTrace: "admin",
+		api.PathCluster: "monitor reader operator fencer admin security auditor", api.PathNodes: "monitor reader operator fencer admin security auditor", api.PathLinks: "monitor reader operator fencer admin security auditor",
+		api.PathResources: "monitor reader operator fencer admin security auditor", api.PathFailures: "monitor reader operator fencer admin security auditor", api.PathOperations: "monitor reader operator fencer admin security auditor",
+		api.PathClients: "monitor reader operator fencer admin security auditor", api.PathMessages: "", // see TestMessages
+		api.PathDecisions: "reader operator admin security auditor", api.PathDefinition: "reader operator admin security auditor", api.PathEvents2: "monitor reader operator fencer admin security auditor",
+		api.PathAccess2: "monitor reader operator fencer admin security auditor nobody", api.PathAgents2: "reader admin", api.PathMetadata2: "reader admin",
+		api.PathCertificates: "GET: admin security auditor; POST: security", api.PathRevoke: "security", api.PathAudit: "security auditor", api.PathTrace: "admin",
 		api.PathToken2: "security", api.PathRun2: "admin", api.PathAlert2: "admin", api.PathResourceDo: "operator admin", api.PathNodeOrder: "operator admin",
 		api.PathTicketOrder: "admin",
 	}
@@ -255,7 +255,7 @@ func TestAccess_StatusWithoutParameters(t *testing.T) {
 			if secret := strings.Contains(w.Body.String(), "hunter2"); secret && role != "root" && role != "admin" {
 				t.Errorf("%s as %s shows a password", path, role)
 			}
-			want := role == "root" || role == "reader" || role == "operator" || role == "admin" || role == "security"
+			want := role == "root" || role == "reader" || role == "operator" || role == "admin" || role == "security" || role == "auditor"
 			if sees != want && !(path == api.PathState+"?part=overview" && !sees) {
 				t.Errorf("%s as %s sees the parameters: %v, want %v", path, role, sees, want)
 			}

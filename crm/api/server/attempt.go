@@ -81,9 +81,9 @@ func (s *Server) touched(ctx context.Context, st *command.State, e *command.Entr
 	if c.Object != nil && c.Object.Constraint != nil {
 		resource = c.Object.Constraint.Resource
 	}
-	part := st.Excerpt(resource, c.ID)
+	part := s.mask(ctx, st.Excerpt(resource, c.ID))
 	if readsAll {
-		return withoutSecrets(part, s.private(ctx))
+		return part
 	}
 	return part.Status()
 }

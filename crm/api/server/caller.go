@@ -94,7 +94,8 @@ func (c *callerCluster) Local(context.Context) (*api.Local, error) {
 func (c *callerCluster) State(ctx context.Context, stale bool) (*command.State, error) {
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
-	return c.s.cfg.Backend.State(ctx, !stale)
+	st, err := c.s.cfg.Backend.State(ctx, !stale)
+	return c.s.mask(ctx, st), err
 }
 
 // adminReply turns a refusal of the packages of admin into an answer. ok is false for other errors.

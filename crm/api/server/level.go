@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -14,8 +15,8 @@ func fitsUpgrade(st *command.State, e *command.Entry) error {
 	switch {
 	case e.Kind == command.KindFeature && e.Feature > st.Feature:
 		return allOnline(st, e.Feature)
-	case e.Config != nil && st.Feature < command.Level2:
-		return rolesDefined(st, e.Config.Changes)
+	case e.Config != nil && st.Feature < command.Level4:
+		return cmp.Or(rolesDefined(st, e.Config.Changes), st.CheckSize(e.Config.Changes))
 	}
 	return nil
 }
@@ -45,12 +46,12 @@ func rolesDefined(st *command.State, changes []cib.Change) error {
 		return nil // it is refused for that
 	}
 	cib.EachReference(&after.Config, func(r cib.Reference) {
-		if err != nil || r.Target != cib.ToACLRole || !slices.Contains(cib.ShippedRoles, r.To) {
+		if err != nil || r.Target != cib.ToACLRole || !slices.Contains(cib.ShippedRoles, r.To) || command.RoleLevel(r.To) <= st.Feature {
 			return
 		}
 		if _, defined := cib.FindObject(&after.Config, cib.KindACLRole, r.To); !defined {
 			err = fmt.Errorf("%s: the shipped role %q needs feature level %d, and the cluster is at level %d: upgrade all nodes and run \"crm cluster upgrade finish\", or define the role",
-				r.Where, r.To, command.Level2, st.Feature)
+				r.Where, r.To, command.RoleLevel(r.To), st.Feature)
 		}
 	})
 	return err

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -17,6 +18,10 @@ func (s *Server) needless(r *http.Request, id acl.Identity, e *command.Entry) (i
 	ctx, cancel := context.WithTimeout(r.Context(), proposeTimeout)
 	defer cancel()
 	if _, err := s.policy(ctx).Authorize(id, acl.ConfigRead, nil, nil); err != nil {
+		return 0, false
+	}
+	// The answer would confirm a guess at a masked value.
+	if a := &e.Attributes[0]; cib.Hides(a.Name, a.Value) && !s.policy(ctx).Sees(id) {
 		return 0, false
 	}
 	confirmation := Confirmed

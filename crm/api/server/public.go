@@ -128,7 +128,7 @@ func (v *view) of(st *command.State, leader string) (*model.Cluster, error) {
 	return c, nil
 }
 
-// newest returns the state that the leader confirms, or without one what this node knows.
+// newest returns the state that the leader confirms, or without one what this node knows, masked for the caller.
 func (s *Server) newest(ctx context.Context) (st *command.State, leader string, err error) {
 	if l := s.cfg.Backend.Local(); l.Quorate {
 		leader = l.Leader
@@ -136,7 +136,7 @@ func (s *Server) newest(ctx context.Context) (st *command.State, leader string, 
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
 	defer cancel()
 	st, err = s.cfg.Backend.State(ctx, leader != "")
-	return st, leader, err
+	return s.mask(ctx, st), leader, err
 }
 
 func (s *Server) viewed(show func(c *model.Cluster, all bool) any) handler {
@@ -251,11 +251,7 @@ func (s *Server) definition(w http.ResponseWriter, r *http.Request, id acl.Ident
 		if err != nil {
 			return err
 		}
-		doc := st.Document
-		if !s.policy(r.Context()).Sees(id) {
-			doc = cib.WithoutSecrets(doc, s.private(r.Context()))
-		}
-		data, err := cibtoml.Write(doc, cibtoml.Options{})
+		data, err := cibtoml.Write(st.Document, cibtoml.Options{})
 		if err != nil {
 			return err
 		}

@@ -182,7 +182,7 @@ func TestRefusal_NamesTheAttempt(t *testing.T) {
 	stop := func(c *cib.Configuration) {
 		cib.SetValue(c, &c.Resources[0].Meta, "web-meta", "target-role", "Stopped")
 	}
-	for role, seen := range map[string]*command.State{"monitor": f.state.Status(), "reader": withoutSecrets(f.state, f.s.private(t.Context()))} {
+	for role, seen := range map[string]*command.State{"monitor": f.state.Status(), "reader": withoutSecrets(f.state, f.s.private(t.Context()), nil)} {
 		for _, row := range []struct {
 			path string
 			body any
@@ -243,7 +243,7 @@ func TestOperator_HiddenPassword(t *testing.T) {
 	if w := f.ask(callers()["operator"], "POST", api.PathPropose, edited(f.state, stop)); w.Code != http.StatusForbidden {
 		t.Errorf("with the password guessed: %d %s", w.Code, w.Body)
 	}
-	w := f.ask(callers()["operator"], "POST", api.PathPropose, edited(withoutSecrets(f.state, f.s.private(t.Context())), stop))
+	w := f.ask(callers()["operator"], "POST", api.PathPropose, edited(withoutSecrets(f.state, f.s.private(t.Context()), nil), stop))
 	if v, _ := cib.Value(f.state.Document.Config.Resources[0].Params, "password"); w.Code != http.StatusOK || v != "hunter2" {
 		t.Errorf("as he sees it: %d %s, then the password is %q", w.Code, w.Body, v)
 	}

@@ -82,9 +82,10 @@ type Config struct {
 
 // Server answers requests on one listener.
 type Server struct {
-	cfg  Config
-	mux  *http.ServeMux
-	view view
+	cfg    Config
+	mux    *http.ServeMux
+	view   view
+	masked maskedState
 
 	began  time.Time
 	caught atomic.Bool // see catchUp
@@ -480,7 +481,7 @@ func (s *Server) state(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 }
 
 // revision answers with the configuration after one change.
-func (s *Server) revision(w http.ResponseWriter, r *http.Request, id acl.Identity) error {
+func (s *Server) revision(w http.ResponseWriter, r *http.Request, _ acl.Identity) error {
 	index, err := strconv.ParseUint(r.URL.Query().Get("index"), 10, 64)
 	if err != nil {
 		return &badRequest{fmt.Errorf("index=%s is no revision", r.URL.Query().Get("index"))}
@@ -495,9 +496,7 @@ func (s *Server) revision(w http.ResponseWriter, r *http.Request, id acl.Identit
 	if err != nil {
 		return err
 	}
-	if !s.policy(r.Context()).Sees(id) {
-		doc = cib.WithoutSecrets(doc, s.private(r.Context()))
-	}
+	doc = s.maskDocument(r.Context(), doc)
 	if !strings.Contains(r.Header.Get("Accept"), api.CBOR) {
 		return write(w, r, doc)
 	}
@@ -514,12 +513,8 @@ func (s *Server) cib(w http.ResponseWriter, r *http.Request, id acl.Identity) er
 	ctx, cancel := context.WithTimeout(r.Context(), proposeTimeout)
 	defer cancel()
 	data, err := s.cfg.Backend.CIB(ctx, r.URL.Query().Get("stale") == "")
-	switch {
-	case err != nil:
-	case sightOf(r) != seesAll:
-		data, err = s.showCIB(r, id, data)
-	default:
-		data, err = s.xmlWithoutSecrets(r.Context(), id, data)
+	if err == nil {
+		data, err = s.showXML(r, id, data)
 	}
 	if err != nil {
 		return err
@@ -569,9 +564,6 @@ func (s *Server) propose(w http.ResponseWriter, r *http.Request, id acl.Identity
 	if index, same := s.needless(r, id, e); same {
 		return write(w, r, api.ProposeReply{Index: index})
 	}
-	if err := s.unhide(r.Context(), id, e.Config); err != nil {
-		return err
-	}
 	index, err := s.submit(r.Context(), id, e)
 	if err != nil {
 		return err
@@ -586,11 +578,15 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 	}
 	e.Guard = nil
 	e.Who = &id // whatever the client says of itself
+	if err := s.unhide(ctx, id, e.Config); err != nil {
+		return 0, err
+	}
 	st, err := s.cfg.Backend.State(ctx, false)
 	if err != nil {
 		return 0, err
 	}
 	p := s.policy(ctx)
+	p.Private = s.private(ctx)
 	if _, all := p.Authorize(id, acl.ConfigRead, nil, nil); all != nil && e.Config != nil && p.Reads(id) {
 		err = restore(p, id, st, e.Config)
 	}
@@ -690,7 +686,7 @@ func (s *Server) dump(w http.ResponseWriter, r *http.Request, id acl.Identity) e
 	if err := read(r, &req); err != nil {
 		return err
 	}
-	if err := s.mayRun(r.Context(), id, &api.RunRequest{Resource: req.Resource}); err != nil {
+	if err := s.mayDump(r.Context(), id, &req); err != nil {
 		return err
 	}
 	reply, err := s.cfg.Backend.Dump(r.Context(), req, id.Name())
@@ -821,7 +817,7 @@ func (s *Server) input(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 		return err
 	}
 	shown := *in
-	if shown.Document, err = s.xmlWithoutSecrets(r.Context(), id, in.Document); err != nil {
+	if shown.Document, err = s.showXML(r, id, in.Document); err != nil {
 		return err
 	}
 	in = &shown

@@ -471,10 +471,10 @@ func count(m map[string]string, def int, names ...string) int {
 
 // maxInstances bounds clone-max, so that a mistyped number takes neither all memory nor hours: the work grows with
 // the square of the instances. Documents of the field stay below a few hundred.
-const maxInstances = 2000
+const maxInstances = cib.MaxCloneInstances
 
 // maxReplicas bounds the replicas of a bundle: the options of each container name the addresses of all of them.
-const maxReplicas = 1000
+const maxReplicas = cib.MaxReplicas
 
 // clone makes the instances (docs/policy/inputs.md 6.5).
 func (u *unpacker) clone(r *model.Resource) error {

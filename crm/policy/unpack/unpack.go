@@ -48,7 +48,7 @@ func Unpack(doc *cib.Document, opts Options) (*model.Cluster, error) {
 	}
 	// Old forms, such as <master> and several rules in a location, have their meaning in the present one only.
 	doc, _ = cib.Upgrade(doc)
-	doc = resolveReferences(doc)
+	doc = cib.Resolve(doc)
 	u := &unpacker{
 		c:          model.New(doc, opts.Now),
 		templates:  map[string]*cib.Resource{},

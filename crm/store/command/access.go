@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/cib"
@@ -37,6 +38,9 @@ func (s *State) Authorize(p *acl.Policy, id acl.Identity, e *Entry) error {
 	if len(needs) == 0 {
 		needs = []acl.Need{{Verb: k.Verb}}
 	}
+	if !p.Literal && !p.Admin(id) {
+		needs = append(needs, s.effectNeeds(e)...)
+	}
 	for _, n := range needs {
 		if _, err := p.Authorize(id, n.Verb, n.Object, nil); err != nil {
 			return err
@@ -46,7 +50,26 @@ func (s *State) Authorize(p *acl.Policy, id acl.Identity, e *Entry) error {
 }
 
 // rules are those of the configuration, as they count when an entry is applied.
-func (s *State) rules() *acl.Policy { return &acl.Policy{Admins: []uint32{0}, Document: s.Document} }
+// The node that takes a request goes by the newest rules at every level.
+func (s *State) rules() *acl.Policy {
+	return &acl.Policy{Admins: []uint32{0}, Document: s.Document, Literal: s.Feature < Level4}
+}
+
+// effectNeeds lists what an entry needs for its effects, beside the needs of its kind.
+func (s *State) effectNeeds(e *Entry) (out []acl.Need) {
+	switch e.Kind {
+	case KindFail:
+		return acl.FailureNeeds(s.Document, e.Fail.Resource)
+	case KindAttributes:
+		for _, a := range e.Attributes {
+			if verb, order := acl.NodeOrders[a.Name]; order && a.Node != "" {
+				out = append(out, on(verb, "node:"+a.Node)...)
+			}
+		}
+	default:
+	}
+	return out
+}
 
 func on(verb acl.Verb, name string) []acl.Need {
 	return []acl.Need{{Verb: verb, Object: acl.Object{name}}}
@@ -84,8 +107,13 @@ func isAccess(kind string) bool {
 
 // shippedRoles are the roles that need no definition: older builds refuse to refer to them.
 func (s *State) shippedRoles() []string {
-	if s.Feature < Level2 {
-		return nil
+	return slices.DeleteFunc(slices.Clone(cib.ShippedRoles), func(role string) bool { return RoleLevel(role) > s.Feature })
+}
+
+// RoleLevel is the feature level from which a cluster has a shipped role.
+func RoleLevel(role string) uint32 {
+	if role == "auditor" {
+		return Level4
 	}
-	return cib.ShippedRoles
+	return Level2
 }

@@ -49,6 +49,11 @@ func (n *State) config(e *Entry, out *Outcome) error {
 			return fmt.Errorf("node %s is a member of the cluster: remove it with \"crm cluster remove %s\"", m.Name, m.Name)
 		}
 	}
+	if n.Feature >= Level4 {
+		if err := n.checkSize(doc); err != nil {
+			return err
+		}
+	}
 	if p := cib.ChangeError(n.Document, doc, c.Changes, n.shippedRoles()...); p != nil {
 		return fmt.Errorf("%s", p.String())
 	}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -95,8 +96,9 @@ func (s *State) ownSecrets(c *Config, after *cib.Document) map[string]bool {
 // authorizeSecrets asks whether who makes a change may set the secrets that come with it: those of others need the right to write
 // secrets. A reference that is new is judged with the change itself; one that stays needs the right to write its resource.
 func (s *State) authorizeSecrets(p *acl.Policy, id acl.Identity, c *Config, after *cib.Document) error {
-	for name, own := range s.ownSecrets(c, after) {
-		if !own {
+	secrets := s.ownSecrets(c, after)
+	for _, name := range slices.Sorted(maps.Keys(secrets)) {
+		if !secrets[name] || !p.Literal && s.concernsOthers(c, after, name) {
 			if _, err := p.Authorize(id, acl.SecretWrite, acl.Object{"secret:" + name}, nil); err != nil {
 				return err
 			}
@@ -117,6 +119,26 @@ func (s *State) authorizeSecrets(p *acl.Policy, id acl.Identity, c *Config, afte
 		}
 	}
 	return nil
+}
+
+// concernsOthers reports whether a secret that comes with a change replaces one that is not of the changed resources alone:
+// others get it by a reference or a template, or it was stored for a use that is still to come.
+func (s *State) concernsOthers(c *Config, after *cib.Document, secret string) bool {
+	if !slices.ContainsFunc(s.Secrets, func(x Secret) bool { return x.Name == secret }) {
+		return false
+	}
+	own := changedUsers(c, after, secret)
+	resolved := cib.Resolve(after)
+	users := referring(resolved, secret)
+	others := false
+	cib.EachResource(&resolved.Config, func(r, _ *cib.Resource) {
+		others = others || (users[r.ID] || users[r.Template]) && !slices.Contains(own, r.ID)
+	})
+	// What is left of a removed resource is named after it, and serves the next one of that name.
+	leftOver := slices.ContainsFunc(own, func(user string) bool {
+		return strings.HasPrefix(secret, strings.TrimPrefix(user, cib.KindAlert+":")+".")
+	})
+	return others || len(referring(s.Document, secret)) == 0 && !leftOver
 }
 
 // outdated stands in place of a digest of parameters that are the same to look at, and have another value behind a reference.

@@ -85,6 +85,9 @@ func verify(o *output, data []byte, verbose bool, save string) error {
 			o.warn("%s: %s", map[bool]string{true: "error", false: "warning"}[p.Severity == cib.Error], p)
 		}
 	}
+	if wrong && cib.CheckSize(doc) != nil {
+		return invalid // to decide on it may take all memory
+	}
 	in := policy.Input{Document: doc, Now: time.Now(), Quorate: cib.IsTrue(doc.Head.HaveQuorum)}
 	v, err := policy.Read(in)
 	var d *policy.Decision

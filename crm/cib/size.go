@@ -1,0 +1,277 @@
+package cib
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/crm/rule"
+)
+
+// Limits of a configuration as a decision has it: with references, templates, defaults, clones, tags and sets written
+// out. A few kilobytes can stand for gigabytes there, and every leader in turn would run out of memory on them.
+const (
+	// MaxRuleSize bounds the conditions of one rule, with those of the rules that it names.
+	MaxRuleSize = 10_000
+	// MaxInstances bounds the resources, each instance of a clone and replica of a bundle counted.
+	MaxInstances = 50_000
+	// MaxSettings bounds the values, operations and conditions that count for all instances and nodes together. A
+	// text counts once more for every settingBytes.
+	MaxSettings  = 2_000_000
+	settingBytes = 64
+	// MaxRelations bounds the pairs of resources, and of a resource and a condition, that constraints stand for.
+	MaxRelations = 500_000
+
+	// MaxCloneInstances and MaxReplicas are the most that a decision makes of one clone and of one bundle.
+	MaxCloneInstances = 2000
+	MaxReplicas       = 1000
+)
+
+// CheckSize returns an error for a configuration that is past a limit; nil = it is within all. It stops counting at
+// the limit, so it takes no longer for what is far beyond.
+func CheckSize(doc *Document) *Problem {
+	resolved, problem := resolve(doc)
+	if problem != nil {
+		return problem
+	}
+	m := meter{c: &resolved.Config}
+	m.configuration()
+	return m.problem
+}
+
+// meter counts the parts of a resolved configuration until it has a problem.
+type meter struct {
+	c       *Configuration
+	problem *Problem
+
+	instances, settings, relations int
+
+	what, id  string               // the object that is being counted
+	pos       Pos                  // and its place
+	defaults  int                  // the size of the defaults of resources
+	opDefault int                  // and of those of operations
+	templates map[string]*Resource // by id
+	members   map[string]int       // how many resources a tag or template stands for
+}
+
+// add adds to one of the counts, and reports whether counting goes on.
+func (m *meter) add(count *int, n, times, limit int, unit string) bool {
+	if m.problem != nil {
+		return false
+	}
+	if times > 0 && n > (limit-*count)/times {
+		m.problem = &Problem{Severity: Error, Pos: m.pos, Where: m.what + " " + m.id, Hint: "docs/limits.md says how they are counted",
+			Text: fmt.Sprintf("with references, templates, clones and sets written out there are more than %d %s", limit, unit)}
+		return false
+	}
+	*count += n * times
+	return true
+}
+
+func (m *meter) addSettings(n, times int) bool {
+	return m.add(&m.settings, n, times, MaxSettings, "settings in the configuration")
+}
+
+func (m *meter) addRelations(n, times int) bool {
+	return m.add(&m.relations, n, times, MaxRelations, "pairs in the constraints")
+}
+
+func (m *meter) configuration() {
+	c := m.c
+	m.what, m.id = "cluster", "properties and defaults"
+	m.sets(c.Properties, 1)
+	m.defaults, m.opDefault = m.sets(c.ResourceDefaults, 1), m.sets(c.OpDefaults, 1)
+	for i := range c.Nodes {
+		m.what, m.id, m.pos = "node", c.Nodes[i].Name, c.Nodes[i].Pos
+		m.sets(c.Nodes[i].Attributes, 1)
+		m.sets(c.Nodes[i].Utilization, 1)
+	}
+	m.templates, m.members = map[string]*Resource{}, map[string]int{}
+	for _, r := range c.Resources {
+		if r != nil && r.Kind == Template {
+			m.templates[r.ID] = r
+		}
+	}
+	for i := range c.Tags {
+		m.members[c.Tags[i].ID] = len(c.Tags[i].Refs)
+	}
+	for _, r := range c.Resources {
+		m.resource(r, 1, m.defaults, 0)
+	}
+	for i := range c.Constraints {
+		m.constraint(&c.Constraints[i])
+	}
+}
+
+// sets counts sets that are there so many times, and returns the size of one copy.
+func (m *meter) sets(list []AttributeSet, times int) (size int) {
+	for i := range list {
+		n := 1 + m.rules(list[i].Rules)
+		for j := range list[i].Pairs {
+			n += textSize(list[i].Pairs[j].Name, list[i].Pairs[j].Value)
+		}
+		size += n
+		if !m.addSettings(n, times) {
+			break
+		}
+	}
+	return size
+}
+
+func textSize(name, value string) int { return 1 + (len(name)+len(value))/settingBytes }
+
+func attrsSize(list []Attr) (size int) {
+	for _, a := range list {
+		size += textSize(a.Name, a.Value)
+	}
+	return size
+}
+
+// rules returns the size of rules. That of each is bounded, and so is the time to count them.
+func (m *meter) rules(list []rule.Rule) (size int) {
+	for i := 0; i < len(list) && m.problem == nil && size <= MaxSettings; i++ {
+		n := 0
+		m.rule(&list[i], &n)
+		size += n
+	}
+	return size
+}
+
+func (m *meter) rule(r *rule.Rule, n *int) {
+	for i := range r.Conditions {
+		if !m.add(n, 1, 1, MaxRuleSize, "conditions in one rule") {
+			return
+		}
+		if inner := r.Conditions[i].Rule; inner != nil {
+			m.rule(inner, n)
+		}
+	}
+}
+
+// resource counts a resource that is there so many times, and that inherits settings of the given size.
+func (m *meter) resource(r *Resource, times, inherited, depth int) {
+	if r == nil || depth > maxNesting || m.problem != nil {
+		return
+	}
+	m.what, m.id, m.pos = r.Kind.String(), r.ID, r.Pos
+	m.add(&m.instances, 1, times, MaxInstances, "instances of resources")
+	m.addSettings(inherited, times)
+	inherited += m.own(r, times)
+	if t := m.templates[r.Template]; t != nil {
+		m.members[t.ID]++
+		m.own(t, times)
+	}
+	switch r.Kind {
+	case Clone:
+		times *= m.cloneInstances(r)
+	case Bundle:
+		const parts = 3 // the address, the container and the connection of a replica
+		times *= replicas(r.Bundle)
+		m.add(&m.instances, parts, times, MaxInstances, "instances of resources")
+		if b := r.Bundle; b != nil {
+			m.addSettings(parts*inherited+attrsSize(b.Attributes)+len(b.Ports)+len(b.Storage), times)
+		}
+	default:
+	}
+	for _, member := range r.Members {
+		m.resource(member, times, inherited, depth+1)
+	}
+}
+
+// own counts what is written in a resource, and returns the size of what its members inherit.
+func (m *meter) own(r *Resource, times int) (size int) {
+	size = textSize("", r.Description) - 1 + attrsSize(r.Extra)
+	m.addSettings(size, times)
+	size += m.sets(r.Params, times) + m.sets(r.Meta, times)
+	m.sets(r.Utilization, times)
+	m.addSettings(m.opDefault, times)
+	for i := range r.Operations.List {
+		op := &r.Operations.List[i]
+		m.sets(op.Params, times)
+		m.sets(op.Meta, times)
+		// An action has the parameters of its resource, and each operation is looked for among the others.
+		if !m.addSettings(1+attrsSize(op.Extra)+m.opDefault+i/8+min(i, 1)*size/8, times) {
+			break
+		}
+	}
+	return size
+}
+
+// cloneInstances is the most instances that a clone can have, whichever of its rules pass.
+func (m *meter) cloneInstances(r *Resource) int {
+	most := 0
+	look := func(text string) {
+		n, err := ParseScore(text)
+		if err != nil {
+			n = MaxCloneInstances // a decision reads more forms than are right
+		}
+		most = max(most, int(n))
+	}
+	if text, ok := attrValue(r.Extra, "clone-max"); ok {
+		look(text)
+	}
+	for _, list := range [][]AttributeSet{r.Meta, m.c.ResourceDefaults} {
+		for i := 0; i < len(list) && m.problem == nil; i++ {
+			for _, p := range list[i].Pairs {
+				if p.Name == "clone-max" || p.Name == "clone_max" {
+					look(p.Value)
+				}
+			}
+		}
+	}
+	if _, always := lookup(r.Meta, "clone-max"); !always {
+		most = max(most, len(m.c.Nodes))
+	}
+	return min(max(most, 1), MaxCloneInstances)
+}
+
+func replicas(b *BundleSpec) int {
+	most := 1
+	if b == nil {
+		return most
+	}
+	for _, a := range b.Attributes {
+		if a.Name == "replicas" || a.Name == "promoted-max" || a.Name == "masters" {
+			n, err := strconv.Atoi(a.Value)
+			if err != nil {
+				n = MaxReplicas
+			}
+			most = max(most, n)
+		}
+	}
+	return min(most, MaxReplicas)
+}
+
+func (m *meter) constraint(k *Constraint) {
+	if m.problem != nil {
+		return
+	}
+	m.what, m.id, m.pos = k.Kind.String(), k.ID, k.Pos
+	count := func(id string) int { return max(m.members[id], 1) }
+	each := 1 + m.rules(k.Rules) + m.rules(k.Lifetime)
+	switch {
+	case k.Pattern != "":
+		m.addRelations(each+len(k.Pattern)/settingBytes, max(len(m.c.Resources), 1))
+	case len(k.Sets) == 0:
+		m.addRelations(each*count(cmp.Or(k.Resource, k.First)), count(cmp.Or(k.With, k.Then)))
+	}
+	previous := 0
+	for i := 0; i < len(k.Sets) && m.problem == nil; i++ {
+		s := &k.Sets[i]
+		n := 0
+		for _, id := range s.Refs {
+			n += count(id)
+		}
+		m.addRelations(n, each)
+		if k.Kind == Colocation || k.Kind == Order {
+			m.addRelations(n, previous)
+		}
+		// Each keeps away from each other one, or waits for it.
+		apart := k.Kind == Colocation && strings.HasPrefix(strings.TrimSpace(cmp.Or(s.Score, k.Score)), "-")
+		if apart || strings.EqualFold(cmp.Or(s.Kind, k.OrderKind), "Serialize") {
+			m.addRelations(n, n/2)
+		}
+		previous = n
+	}
+}
