@@ -78,3 +78,34 @@ func Code(err error) string {
 	}
 	return ""
 }
+
+// List is several errors, each worth a line of its own.
+type List struct{ Errors []error }
+
+// Error implements error.
+func (l *List) Error() string {
+	texts := make([]string, len(l.Errors))
+	for i, err := range l.Errors {
+		texts[i] = err.Error()
+	}
+	return strings.Join(texts, "; ")
+}
+
+// Unwrap returns the errors.
+func (l *List) Unwrap() []error { return l.Errors }
+
+// Join returns one List of the errors that are not nil, or nil if there is none.
+func Join(errs ...error) error {
+	all := &List{}
+	for _, err := range errs {
+		if list, ok := errors.AsType[*List](err); ok {
+			all.Errors = append(all.Errors, list.Errors...)
+		} else if err != nil {
+			all.Errors = append(all.Errors, err)
+		}
+	}
+	if len(all.Errors) == 0 {
+		return nil
+	}
+	return all
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/auditproof"
 	"github.com/quorate/quorate/crm/audit"
 )
 
@@ -30,11 +31,11 @@ func (s *Shell) askAll(ctx context.Context, q *auditQuery) (list []audit.Answer,
 		return nil, nil, err
 	}
 	if q.Verify {
-		list = crossCheck(st, list)
+		list = auditproof.CrossCheck(st, list)
 	}
 	for i := range list {
 		if list[i].Error != "" {
-			silent = append(silent, fmt.Sprintf("%s: %s", whoseLog(&list[i]), list[i].Error))
+			silent = append(silent, fmt.Sprintf("%s: %s", auditproof.WhoseLog(&list[i]), list[i].Error))
 		}
 	}
 	for i := range st.Members {
@@ -52,14 +53,6 @@ func (s *Shell) askAll(ctx context.Context, q *auditQuery) (list []audit.Answer,
 		silent = append(silent, text)
 	}
 	return list, silent, nil
-}
-
-// whoseLog names the log that an answer is from.
-func whoseLog(a *audit.Answer) string {
-	if a.Keeper != "" {
-		return fmt.Sprintf("%s (copy on %s)", a.Label(), a.Keeper)
-	}
-	return a.Node
 }
 
 // readAll gives each record that is asked for to f, from the logs of all nodes, by time.
@@ -85,10 +78,10 @@ func (s *Shell) readAll(c *call, q *auditQuery, f func(audit.Record) error) (ski
 			records = append(records, r)
 		}
 		if a.Bad != "" {
-			s.warn("the log of %s was changed or is damaged, so records may be false, or missing where no copy has them: %s", whoseLog(&a), a.Bad)
+			s.warn("the log of %s was changed or is damaged, so records may be false, or missing where no copy has them: %s", auditproof.WhoseLog(&a), a.Bad)
 		}
 		if a.Left > 0 && q.Last == 0 {
-			s.warn("%s has %d older records that match: narrow the question with --since, --event or --resource", whoseLog(&a), a.Left)
+			s.warn("%s has %d older records that match: narrow the question with --since, --event or --resource", auditproof.WhoseLog(&a), a.Left)
 		}
 	}
 	for _, text := range silent {
@@ -126,17 +119,17 @@ func (s *Shell) verifyAll(c *call, q *auditQuery) error {
 	var bad []string
 	width := 10
 	for i := range list {
-		width = max(width, len(whoseLog(&list[i]))+1)
+		width = max(width, len(auditproof.WhoseLog(&list[i]))+1)
 	}
 	for _, a := range list {
 		switch {
 		case a.Bad != "":
-			bad = append(bad, whoseLog(&a))
+			bad = append(bad, auditproof.WhoseLog(&a))
 			if !c.json {
-				s.printf("%-*s CHANGED OR DAMAGED: %s\n", width, whoseLog(&a), a.Bad)
+				s.printf("%-*s CHANGED OR DAMAGED: %s\n", width, auditproof.WhoseLog(&a), a.Bad)
 			}
 		case a.Report != nil && !c.json:
-			s.printf("%-*s %d records, %d to %d: each is as it was written\n", width, whoseLog(&a), a.Report.Records, a.Report.First.Seq, a.Report.Last.Seq)
+			s.printf("%-*s %d records, %d to %d: each is as it was written\n", width, auditproof.WhoseLog(&a), a.Report.Records, a.Report.First.Seq, a.Report.Last.Seq)
 		}
 	}
 	for _, text := range silent {
@@ -149,7 +142,7 @@ func (s *Shell) verifyAll(c *call, q *auditQuery) error {
 	if err != nil {
 		return err
 	}
-	for _, text := range vanished(st, list) {
+	for _, text := range auditproof.Vanished(st, list) {
 		s.warn("%s", text)
 	}
 	var unchecked []string

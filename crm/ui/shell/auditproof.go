@@ -1,55 +1,11 @@
 package shell
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"slices"
-	"time"
 
+	"github.com/quorate/quorate/crm/admin/auditproof"
 	"github.com/quorate/quorate/crm/audit"
-	"github.com/quorate/quorate/crm/store/command"
 )
-
-// Each log and each copy is checked where it lies. This file has what only shows when they are held against each other.
-
-// crossCheck marks what the answers of a check of all logs lack together.
-func crossCheck(st *command.State, list []audit.Answer) []audit.Answer {
-	for _, m := range st.Members {
-		if m.Removed {
-			continue
-		}
-		var longest *audit.Answer
-		for i := range list {
-			if a := &list[i]; a.Label() == m.Name && a.Report != nil && (longest == nil || a.Keeper == "" || longest.Keeper != "" && a.Report.Last.Seq > longest.Report.Last.Seq) {
-				longest = a
-			}
-		}
-		if known := st.AuditHeads[m.Name].Seq; longest != nil && longest.Keeper != "" && longest.Bad == "" && longest.Report.Last.Seq < known {
-			longest.Bad = fmt.Sprintf("record %d: missing: the cluster has seen record %d of this log, and no copy has it", longest.Report.Last.Seq+1, known)
-		}
-		// A keeper's own log tells of a contradiction when the copy that showed it is gone.
-		for _, keeper := range list {
-			if keeper.Keeper == "" && keeper.Report != nil && keeper.Report.Lost[m.NodeID] != "" &&
-				!slices.ContainsFunc(list, func(a audit.Answer) bool { return a.Label() == m.Name && a.Keeper == keeper.Node && a.Bad != "" }) {
-				list = append(list, audit.Answer{Node: m.Name, Keeper: keeper.Node, Bad: keeper.Report.Lost[m.NodeID]})
-			}
-		}
-	}
-	return list
-}
-
-// vanished says of which removed nodes there is no copy. That fails no check: it may have been pruned, or its keepers may be gone, too.
-func vanished(st *command.State, list []audit.Answer) (texts []string) {
-	for _, m := range st.Members {
-		if m.Removed && !slices.ContainsFunc(list, func(a audit.Answer) bool {
-			return a.Former == m.NodeID || a.Label() == m.Name && st.Member(m.Name) == nil
-		}) {
-			texts = append(texts, fmt.Sprintf("no node that answered has a copy of the log of %s, which was removed", m.Name))
-		}
-	}
-	return texts
-}
 
 // contradicted asks the keepers of this node's log whether it still continues their copies.
 func (s *Shell) contradicted(ctx context.Context) error {
@@ -59,65 +15,16 @@ func (s *Shell) contradicted(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, apiTime)
 	defer cancel()
-	l, err := cl.Local(ctx)
-	if err != nil {
-		return nil
-	}
-	list, _ := cl.Audits(ctx, audit.Query{Node: l.Node, Newest: true, Copies: true}) // without an answer the log stands for itself
-	for _, a := range list {
-		if a.Bad != "" {
-			return &audit.BadRecord{Reason: fmt.Sprintf("%s keeps a copy: %s", a.Keeper, a.Bad)}
-		}
-	}
-	return nil
+	return auditproof.Contradicted(ctx, cl)
 }
 
-// compareFolder holds a folder that is whole in itself against the log and the copies that the cluster has of the same node, and says what came of it.
+// compareFolder holds a folder against what the cluster has of the same node, and says what came of it.
 func (s *Shell) compareFolder(ctx context.Context, q *auditQuery, rep *audit.Report) (string, error) {
-	const unproved = "Not compared with the cluster, so records may be missing at its end: "
 	cl, err := s.live()
 	if err != nil {
-		return unproved + err.Error(), nil
+		return auditproof.Unproved + err.Error(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, allTime)
 	defer cancel()
-	st, err := cl.State(ctx, false)
-	if err != nil {
-		return unproved + err.Error(), nil
-	}
-	list, _ := cl.Audits(ctx, audit.Query{Records: []uint64{rep.First.Seq, rep.Last.Seq, rep.Last.Seq + 1}, Copies: true}) // else the heads tell
-	node := ""
-	for _, a := range list {
-		has := map[uint64]audit.Record{}
-		for _, line := range a.Lines {
-			if r, err := audit.Parse([]byte(line)); err == nil {
-				has[r.Seq] = r
-			}
-		}
-		first, last, next := has[rep.First.Seq], has[rep.Last.Seq], has[rep.Last.Seq+1]
-		switch {
-		case first.Hash() != rep.First.Hash && last.Hash() != rep.Last.Hash:
-			continue
-		case last.Seq > 0 && last.Hash() != rep.Last.Hash:
-			return "", &audit.BadRecord{Seq: last.Seq, Reason: whoseLog(&a) + " has another record with this number"}
-		case next.Seq > 0 && (q.Until.IsZero() || !next.Time.After(q.Until)):
-			return "", &audit.BadRecord{Seq: next.Seq, Reason: fmt.Sprintf("missing: %s has it, of %s; if the folder was copied before that, say when with --until", whoseLog(&a), next.Time.Local().Format(time.DateTime))}
-		}
-		node = a.Label()
-	}
-	for name, head := range st.AuditHeads {
-		if hash, err := audit.HashOf(q.dir, head.Seq); err == nil && hash == head.Hash {
-			return fmt.Sprintf("It is the log of %s: record %d is the one that the cluster knows.", name, head.Seq), nil
-		}
-	}
-	head, known := st.AuditHeads[cmp.Or(node, rep.Last.Node)]
-	switch {
-	case known && head.Seq >= rep.First.Seq && head.Seq <= rep.Last.Seq:
-		return "", &audit.BadRecord{Seq: head.Seq, Reason: "the cluster has seen another record with this number"}
-	case known && head.Seq > rep.Last.Seq && q.Until.IsZero():
-		return "", &audit.BadRecord{Seq: rep.Last.Seq + 1, Reason: fmt.Sprintf("missing: the cluster has seen record %d of this log; if the folder was copied before that, say when with --until", head.Seq)}
-	case node != "":
-		return fmt.Sprintf("It is the log of %s, as far as the cluster has it.", node), nil
-	}
-	return unproved + "it knows no record of this log.", nil
+	return auditproof.CompareFolder(ctx, cl, q.dir, q.Until, rep)
 }

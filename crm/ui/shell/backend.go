@@ -135,6 +135,8 @@ func explain(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case holds[*admin.List](err):
+		return explainList(err)
 	case errors.As(err, &refusal) && refusal.Hint != "":
 		return coded(refusal.Code, err, refusal.Hint)
 	case errors.Is(err, client.ErrNotRunning):
@@ -160,6 +162,19 @@ func explain(err error) error {
 		return out
 	}
 	return err
+}
+
+// explainList is explain for an error with an *admin.List in it. The list may have a code and a hint of its own.
+func explainList(err error) error {
+	list, _ := errors.AsType[*admin.List](err)
+	out := &errorList{}
+	for _, e := range list.Errors {
+		out.errs = append(out.errs, explain(e))
+	}
+	if whole, ok := errors.AsType[*admin.Error](err); ok && errors.Is(whole.Err, list) {
+		return coded(whole.Code, out, whole.Hint)
+	}
+	return out
 }
 
 // checkChange returns the errors that a change brings.

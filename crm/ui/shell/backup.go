@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/ed25519"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -23,11 +21,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/backup"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
-	"github.com/quorate/quorate/crm/api/editor"
-	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibxml"
-	"github.com/quorate/quorate/crm/store/command"
 )
 
 func backupLevel() *level {
@@ -68,7 +62,7 @@ func (s *Shell) folder(name string) string {
 }
 
 func (s *Shell) backupOptions(c *call, known ...string) (*backupOptions, error) {
-	o := &backupOptions{planOptions: planOptions{yes: s.opts.yes, message: s.opts.message}, dataTime: dataTime, dataSize: dataSize}
+	o := &backupOptions{planOptions: planOptions{yes: s.opts.yes, message: s.opts.message}, dataTime: backup.DataTime, dataSize: backup.DataSize}
 	var words []string
 	for i := 0; i < len(c.args); i++ {
 		name, value, has := strings.Cut(c.args[i], "=")
@@ -164,67 +158,9 @@ func (s *Shell) cmdBackupKey(c *call) error {
 	}
 	s.printf("%s\n", id.Recipient())
 	if s.cfg.Terminal {
-		s.info("that is the recipient: put it into %s on the nodes, and keep %s elsewhere, in two places: without it no backup can be read", s.recipientsFile(), c.args[0])
+		s.info("that is the recipient: put it into %s on the nodes, and keep %s elsewhere, in two places: without it no backup can be read", s.machine().RecipientsFile(), c.args[0])
 	}
 	return nil
-}
-
-func (s *Shell) recipientsFile() string { return filepath.Join(s.folder("etc"), "backup-recipients") }
-
-// backupName matches the names of backups: CLUSTER-TIME.age.
-const backupTime = "20060102T150405Z"
-
-func backupName(cluster string, at time.Time) string {
-	name := strings.Map(func(r rune) rune {
-		if r == '.' || r == '_' || r == '-' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' {
-			return r
-		}
-		return '_'
-	}, cluster)
-	return strings.TrimLeft(name, ".-") + "-" + at.UTC().Format(backupTime) + ".age"
-}
-
-// backupFile is a backup in a folder.
-type backupFile struct {
-	File    string    `json:"file"`
-	Cluster string    `json:"cluster"`
-	Time    time.Time `json:"time"`
-	Bytes   int64     `json:"bytes"`
-	Data    []string  `json:"data,omitempty"` // resources whose data stand beside it
-}
-
-// backupsIn lists the backups of a folder, oldest first.
-func backupsIn(dir string) ([]backupFile, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	list, names := []backupFile{}, []string{}
-	for _, e := range entries {
-		names = append(names, e.Name())
-		b, ok := namedBackup(filepath.Join(dir, e.Name()))
-		if info, err := e.Info(); ok && err == nil && e.Type().IsRegular() {
-			b.Bytes = info.Size()
-			list = append(list, b)
-		}
-	}
-	return oldestFirst(withData(list, names)), nil
-}
-
-// namedBackup reads what the name of a file says, if it is that of a backup.
-func namedBackup(file string) (backupFile, bool) {
-	name, ok := strings.CutSuffix(filepath.Base(file), ".age")
-	at := strings.LastIndexByte(name, '-')
-	if !ok || at < 0 {
-		return backupFile{}, false
-	}
-	made, err := time.Parse(backupTime, name[at+1:])
-	return backupFile{File: file, Cluster: name[:at], Time: made}, err == nil
-}
-
-func oldestFirst(list []backupFile) []backupFile {
-	slices.SortStableFunc(list, func(a, b backupFile) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.File, b.File)) })
-	return list
 }
 
 // backupFolder is where backups are, unless another folder is named.
@@ -246,10 +182,10 @@ func (s *Shell) cmdBackupList(c *call) error {
 	if n := len(o.planOptions.rest); n > 1 || n == 1 && o.fetch != "" {
 		return c.usage("one folder, or one program")
 	}
-	var list []backupFile
+	var list []backup.File
 	if dir := s.backupFolder(o.planOptions.rest); o.fetch != "" {
-		list, err = backupsBehind(c.ctx, o.fetch)
-	} else if list, err = backupsIn(dir); errors.Is(err, fs.ErrNotExist) {
+		list, err = backup.BehindProgram(c.ctx, o.fetch)
+	} else if list, err = backup.InFolder(dir); errors.Is(err, fs.ErrNotExist) {
 		return hint(fmt.Errorf("there is no folder %s", dir), "crm backup create %s", dir)
 	}
 	if err != nil {
@@ -270,115 +206,6 @@ func (s *Shell) cmdBackupList(c *call) error {
 	return nil
 }
 
-// nodeKeys reads the keys of this node's runner, which root alone can read.
-func (s *Shell) nodeKeys() (sign ed25519.PrivateKey, open *sealed.Key, err error) {
-	read := func(name string) []byte {
-		var data []byte
-		if err == nil {
-			data, err = os.ReadFile(filepath.Join(s.folder("var"), "runner", name))
-		}
-		return data
-	}
-	seed, raw := read("audit.key"), read("secrets.key")
-	switch {
-	case errors.Is(err, fs.ErrPermission):
-		return nil, nil, failf("denied", "a backup is for root: it is signed with a key of this node, and has the stored secrets")
-	case err != nil:
-		return nil, nil, err
-	case len(seed) != ed25519.SeedSize:
-		return nil, nil, failf("bad-file", "the key of the audit log is damaged")
-	}
-	open, err = sealed.ParseKey(raw)
-	return ed25519.NewKeyFromSeed(seed), open, err
-}
-
-// backupContent collects what a backup has, and where its data come from.
-func (s *Shell) backupContent(ctx context.Context, cl *client.Client, open *sealed.Key) (*backup.Content, []dataSource, error) {
-	l, err := cl.Local(ctx)
-	if err != nil {
-		return nil, nil, explain(err)
-	}
-	st, err := s.liveState(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	secrets, err := cl.Secrets(ctx)
-	if err != nil {
-		return nil, nil, explain(err)
-	}
-	c := &backup.Content{Manifest: backup.Manifest{Time: time.Now().UTC().Truncate(time.Second), Cluster: st.ClusterName(), ID: st.ClusterID, Node: l.Node, Version: version.Version,
-		Revision: st.Revision, Audit: map[string]backup.Head{}, MissingFor: map[string][]string{}}, Etc: map[string][]byte{}}
-	for node, head := range st.AuditHeads {
-		c.Audit[node] = backup.Head{Seq: head.Seq, Hash: head.Hash}
-	}
-	doc := *st.Document
-	doc.Status = cib.Status{}
-	c.Configuration = cibxml.Write(&doc, cibxml.Options{NoStatus: true})
-	for i := range secrets {
-		sec := &secrets[i]
-		one := backup.Secret{Name: sec.Name}
-		for j := range sec.Sealed {
-			if !sec.All {
-				one.Nodes = append(one.Nodes, sec.Sealed[j].Node)
-			}
-		}
-		if one.Value, err = open.Open(sec.Name, sec.For(l.Node)); err != nil {
-			c.Missing, c.MissingFor[sec.Name] = append(c.Missing, sec.Name), one.Nodes
-			s.warn("the secret %s is not in the backup: this node cannot open it; make a backup on one of its nodes, too", sec.Name)
-			continue
-		}
-		c.Secrets = append(c.Secrets, one)
-	}
-	if c.Tested, err = s.storedReports(); err != nil {
-		return nil, nil, err
-	}
-	files := []string{"quorated.toml", "backup-recipients"}
-	sources, err := dataSources(st)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, from := range sources {
-		if name := dataPrograms + from.program; agents.ValidateName("backup program", from.program) == nil && !slices.Contains(files, name) {
-			files = append(files, name)
-		}
-	}
-	for _, ref := range cib.SecretReferences(&doc.Config) {
-		if name := backup.SecretFile(ref); name != "" {
-			files = append(files, name)
-		}
-	}
-	for _, name := range files {
-		data, err := os.ReadFile(filepath.Join(s.folder("etc"), name))
-		switch {
-		case err == nil:
-			c.Etc[name] = data
-		case !errors.Is(err, fs.ErrNotExist):
-			return nil, nil, err
-		case strings.HasPrefix(name, "secrets/"):
-			s.warn("the secret file %s is not on this node, and so not in the backup", name)
-		}
-	}
-	return c, sources, nil
-}
-
-// backupView is what is said of a backup that was tried.
-type backupView struct {
-	File     string    `json:"file"`
-	Time     time.Time `json:"time"`
-	Cluster  string    `json:"cluster"`
-	Node     string    `json:"node"`
-	Revision uint64    `json:"revision"`
-	Signer   string    `json:"signer"`
-	Nodes    []string  `json:"nodes"`
-	Services int       `json:"services"`
-	Secrets  int       `json:"secrets"`
-	Warnings []string  `json:"warnings"`
-	// Data are those of resources, in files beside the backup.
-	Data []backup.Data `json:"data,omitempty"`
-	// Gone has, by lost node, the services that do not come back elsewhere.
-	Gone map[string][]string `json:"gone"`
-}
-
 func (s *Shell) cmdBackupCreate(c *call) error {
 	o, err := s.backupOptions(c, "--recipient", "--recipients", "--keep", "--program", "--fetch", "--data-time", "--data-size")
 	if err != nil {
@@ -390,173 +217,31 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 	if o.fetch != "" && o.program == "" {
 		return c.usage("--fetch reads back what --program has stored")
 	}
-	if len(o.recipients) == 0 {
-		text, err := os.ReadFile(s.recipientsFile())
-		if err != nil {
-			return hint(errors.New("nobody is named who can read the backup"), "crm backup key FILE, on a machine outside the cluster, makes a key; write the recipient that it prints into %s, or give --recipient", s.recipientsFile())
-		}
-		if o.recipients, err = age.ParseRecipients(sealed.KeyLines(text)); err != nil {
-			return failf("no-recipient", "%s: %w", s.recipientsFile(), err)
-		}
-	}
-	sign, open, err := s.nodeKeys()
-	if err != nil {
-		return err
-	}
 	cl, err := s.live()
 	if err != nil {
 		return err
 	}
-	content, sources, err := s.backupContent(c.ctx, cl, open)
+	tested, err := s.storedReports()
 	if err != nil {
 		return err
 	}
-	// A key that nobody keeps lets this process read what it has written, as whoever restores it will.
-	again, reader, err := onceOnly(o.recipients)
-	if err != nil {
-		return err
+	made, err := s.machine().Create(c.ctx, cl, &backup.Order{Recipients: o.recipients, Folder: s.backupFolder(o.planOptions.rest),
+		Program: o.program, Fetch: o.fetch, Keep: o.keep, DataTime: o.dataTime, DataSize: o.dataSize, Tested: tested})
+	if made != nil {
+		err = cmp.Or(s.printBackup(c, made), err)
 	}
-	name := backupName(content.Cluster, content.Time)
-	if o.program == "" {
-		name = filepath.Join(s.backupFolder(o.planOptions.rest), name)
-		dropUnfinished(filepath.Dir(name), time.Now())
-	} else {
-		// Names count seconds, and a program may write over what it has: the next backup must get another one.
-		defer func() { time.Sleep(min(time.Until(content.Time.Truncate(time.Second).Add(time.Second)), time.Second)) }()
-	}
-	missing := s.takeData(c.ctx, cl, o, sources, content, name)
-	var buf bytes.Buffer
-	if err := backup.Write(&buf, content, sign, append(o.recipients, reader)...); err != nil {
-		return err
-	}
-	data := buf.Bytes()
-	if o.program != "" {
-		if err = pipeBackup(c.ctx, o.program, name, &buf); err == nil && o.fetch != "" {
-			data, err = o.source(c.ctx).all(name)
-		}
-	} else if err = putFile(name, &buf); err == nil {
-		data, err = os.ReadFile(name)
-	} else {
-		for _, d := range content.Data { // on a full disk nobody would ever remove them
-			err = errors.Join(err, os.Remove(filepath.Join(filepath.Dir(name), d.File)))
-		}
-	}
-	if err != nil {
-		return errors.Join(err, missing)
-	}
-	back, err := backup.Read(bytes.NewReader(data), again)
-	if err != nil {
-		return failf("bad-backup", "%s was written and cannot be read back: %w", name, err)
-	}
-	if err := s.tryBackup(c, back, name); err != nil {
-		return errors.Join(err, missing)
-	}
-	if o.program == "" || o.fetch != "" {
-		if err := checkData(o.source(c.ctx), back, name, nil); err != nil {
-			return errors.Join(err, missing)
-		}
-	}
-	if missing == nil {
-		s.passed(back)
-	}
-	if o.keep > 0 && o.program == "" {
-		var resources []string
-		for _, from := range sources {
-			resources = append(resources, from.resource)
-		}
-		if err := dropOld(filepath.Dir(name), filepath.Base(name), o.keep, resources); err != nil {
-			return errors.Join(err, missing)
-		}
-	}
-	return missing
+	return explain(err)
 }
 
-// onceOnly makes an identity for one use, of a kind that goes together with the recipients.
-func onceOnly(with []age.Recipient) (age.Identity, age.Recipient, error) {
-	if _, hybrid := with[0].(*age.HybridRecipient); hybrid {
-		id, err := age.GenerateHybridIdentity()
-		if err != nil {
-			return nil, nil, err
-		}
-		return id, id.Recipient(), nil
-	}
-	id, err := age.GenerateX25519Identity()
-	if err != nil {
-		return nil, nil, err
-	}
-	return id, id.Recipient(), nil
-}
-
-// unfinished is what a file is called while it is written, and stays where crm was killed meanwhile.
-const unfinished = ".backup-*"
-
-// dropUnfinished removes what nobody has written to for a day: data of services are large, and each night there would be more.
-func dropUnfinished(dir string, now time.Time) {
-	list, _ := filepath.Glob(filepath.Join(dir, unfinished)) // the pattern is right
-	for _, name := range list {
-		if info, err := os.Lstat(name); err == nil && now.Sub(info.ModTime()) > 24*time.Hour {
-			_ = os.Remove(name) // else with the next backup
-		}
-	}
-}
-
-// putFile writes a file whole or not at all.
-func putFile(name string, data io.Reader) error {
-	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-		return err
-	}
-	f, err := os.CreateTemp(filepath.Dir(name), unfinished) // mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	if _, err = io.Copy(f, data); err == nil {
-		err = f.Sync()
-	}
-	if closed := f.Close(); err != nil || closed != nil {
-		return cmp.Or(err, closed)
-	}
-	if err := os.Link(f.Name(), name); err != nil { // an earlier backup is never replaced
-		if errors.Is(err, fs.ErrExist) {
-			return failf("name-taken", "%s is there already: another backup was made in this second", name)
-		}
-		return os.Rename(f.Name(), name) // a file system without links
-	}
-	return nil
-}
-
-// verifiedFile has the time of the last backup that was tried, in seconds since 1970: crm metrics shows it.
-const verifiedFile = "backup-verified"
-
-// passed notes that a backup was tried, and has all its data.
-func (s *Shell) passed(b *backup.Content) {
-	stamp := filepath.Join(s.folder("var"), verifiedFile)
-	if err := os.WriteFile(stamp, fmt.Appendf(nil, "%d\n", b.Time.Unix()), 0o644); err != nil && !errors.Is(err, fs.ErrNotExist) { // not a node: nobody looks for it
-		s.warn("the time of the backup is not in the metrics: %v", err)
-	}
-}
-
-// tryBackup restores a backup in memory and says what came of it.
-func (s *Shell) tryBackup(c *call, b *backup.Content, name string) error {
-	t, err := backup.Try(b, time.Now().UTC())
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
-	v := backupView{File: name, Time: b.Time, Cluster: b.Cluster, Node: b.Node, Revision: b.Revision, Signer: b.Signer, Nodes: t.Nodes, Secrets: len(b.Secrets), Data: b.Data,
-		Warnings: append([]string{}, t.Warnings...), Gone: map[string][]string{}}
-	for _, loss := range t.Losses {
-		v.Services = max(v.Services, len(loss.Services))
-		if len(loss.Gone) > 0 {
-			v.Gone[loss.Lost[0]] = loss.Gone
-		}
-	}
+// printBackup says what came of restoring a backup in memory.
+func (s *Shell) printBackup(c *call, v *backup.Summary) error {
 	if c.json {
 		return s.printJSON(v)
 	}
 	for _, w := range v.Warnings {
 		s.warn("%s", w)
 	}
-	s.printf("%s\n", name)
+	s.printf("%s\n", v.File)
 	s.printf("Cluster %s, revision %d of %s, made on %s, signed by %s.\n", v.Cluster, v.Revision, v.Time.Local().Format(time.DateTime), v.Node, v.Signer)
 	s.printf("Restored in memory: %s, %s, %s. Each node was lost in turn:\n", number(len(v.Nodes), "node"), number(v.Services, "service"), number(v.Secrets, "secret"))
 	for _, node := range v.Nodes {
@@ -583,7 +268,7 @@ func (s *Shell) openBackup(c *call, o *backupOptions) (*backup.Content, string, 
 	}
 	read := s.readInput
 	if o.fetch != "" {
-		read = o.source(c.ctx).all
+		read = backup.SourceOf(c.ctx, o.fetch).All
 	}
 	data, err := read(rest[0])
 	if err != nil {
@@ -608,17 +293,11 @@ func (s *Shell) cmdBackupVerify(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := s.tryBackup(c, b, name); err != nil {
-		return err
+	tried, err := s.machine().Verify(backup.SourceOf(c.ctx, o.fetch), b, name, o.identities)
+	if tried != nil {
+		err = cmp.Or(s.printBackup(c, tried), err)
 	}
-	if err := checkData(o.source(c.ctx), b, name, o.identities); err != nil {
-		return err
-	}
-	if len(b.Lacks) > 0 {
-		return failf("no-data", "%s was made without the data of %s; \"crm backup list\" shows which backups have them", name, strings.Join(b.Lacks, ", "))
-	}
-	s.passed(b)
-	return nil
+	return explain(err)
 }
 
 func (s *Shell) cmdBackupRestore(c *call) error {
@@ -653,15 +332,7 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 	if err != nil {
 		return err
 	}
-	file := t.Document
-	file.Config.Nodes = slices.DeleteFunc(slices.Clone(file.Config.Nodes), func(n cib.Node) bool {
-		// A node that has left since does not come back by this.
-		return command.FullNode(&n) && !slices.ContainsFunc(base.Doc.Config.Nodes, func(now cib.Node) bool { return now.Name == n.Name })
-	})
-	for i := range file.Config.Nodes {
-		file.Config.Nodes[i].Links = nil // machines have the addresses that they have
-	}
-	p, err := s.planFor(c.ctx, base, wanted(base, file), filepath.Base(name), "")
+	p, err := s.planFor(c.ctx, base, wanted(base, t.For(base.Doc)), filepath.Base(name), "")
 	if err != nil {
 		return err
 	}
@@ -678,9 +349,6 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 	defer s.sayData(o, b, name)
 	return s.putSecrets(c, cl, b)
 }
-
-// fromBackup ends the name of a file of a backup where the machine has another one already.
-const fromBackup = ".from-backup"
 
 // refound makes the cluster of a backup on this machine.
 func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.Content, t *backup.Trial) error {
@@ -715,40 +383,14 @@ func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.
 			return err
 		}
 	}
-	anew := false
-	for name, data := range b.Etc {
-		path := filepath.Join(s.folder("etc"), name)
-		mode := fs.FileMode(0o644)
-		switch {
-		case strings.HasPrefix(name, "secrets/"):
-			mode = 0o600
-		case strings.HasPrefix(name, dataPrograms):
-			mode = 0o755
-		}
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return err
-		}
-		f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
-		if errors.Is(err, fs.ErrExist) {
-			if now, err := os.ReadFile(path); err == nil && !bytes.Equal(now, data) {
-				if err := os.WriteFile(path+fromBackup, data, 0o600); err != nil {
-					return err
-				}
-				s.warn("%s stays as it is, and services start with it: that of the backup is now in %s", path, path+fromBackup)
-			}
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		_, err = f.Write(data)
-		if err = errors.Join(err, f.Close()); err != nil {
-			return err
-		}
+	written, err := s.machine().RestoreFiles(b)
+	for _, path := range written {
 		s.printf("%s is back.\n", path)
-		anew = anew || name == "quorated.toml"
 	}
-	if anew { // it says where agents and secrets are, without which services fail
+	if err != nil {
+		return err
+	}
+	if slices.Contains(written, filepath.Join(s.folder("etc"), "quorated.toml")) { // it says where agents and secrets are, without which services fail
 		if err := s.startAnew(c.ctx, cl); err != nil {
 			return hint(fmt.Errorf("quorated runs without the settings that are back in quorated.toml: %w", err), "start quorated anew, then give the same command again")
 		}
@@ -792,42 +434,14 @@ func (s *Shell) startAnew(ctx context.Context, cl *client.Client) error {
 
 // putSecrets stores the secrets of a backup that the cluster does not have.
 func (s *Shell) putSecrets(c *call, cl *client.Client, b *backup.Content) error {
-	if len(b.Secrets) == 0 {
-		return nil
+	stored, err := s.machine().RestoreSecrets(c.ctx, cl, b)
+	for _, name := range stored {
+		s.printf("Secret %s is back.\n", name)
 	}
-	limited, cancel := context.WithTimeout(c.ctx, editor.KeyPatience)
-	defer cancel()
-	st, err := cl.State(limited, false)
-	for err != nil && limited.Err() == nil { // a cluster that was just made elects its leader
-		select {
-		case <-limited.Done():
-		case <-time.After(100 * time.Millisecond):
-		}
-		st, err = cl.State(limited, false)
-	}
-	if err != nil {
-		return explain(err)
-	}
-	for _, sec := range b.Secrets {
-		if slices.ContainsFunc(st.Secrets, func(x command.Secret) bool { return x.Name == sec.Name }) {
-			continue
-		}
-		nodes := slices.DeleteFunc(slices.Clone(sec.Nodes), func(n string) bool { return st.Member(n) == nil })
-		if len(sec.Nodes) > 0 && len(nodes) < len(sec.Nodes) {
-			s.warn("the secret %s is for %s, which are not all there: restore again when they have joined", sec.Name, strings.Join(sec.Nodes, ", "))
-			continue
-		}
-		if st, err = editor.AwaitKeys(c.ctx, cl, st, nodes); err != nil {
-			return explain(err)
-		}
-		set, err := editor.SealSecret(st, sec.Name, nodes, sec.Value)
-		if err != nil {
-			return err
-		}
-		if _, err := cl.Propose(c.ctx, &command.Entry{Kind: command.KindSecretSet, SecretSet: set}); err != nil {
-			return explain(err)
-		}
-		s.printf("Secret %s is back.\n", sec.Name)
-	}
-	return nil
+	return explain(err)
+}
+
+// machine is this node, for backups.
+func (s *Shell) machine() *backup.Machine {
+	return &backup.Machine{Etc: s.folder("etc"), Var: s.folder("var"), Warn: func(text string) { s.warn("%s", text) }}
 }

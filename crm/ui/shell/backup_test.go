@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/quorate/quorate/agents/sealed"
+	"github.com/quorate/quorate/crm/admin/backup"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
@@ -70,10 +70,10 @@ func TestBackup_Data(t *testing.T) {
 	if out := crm(1, "backup", "create", "--recipient", text, filepath.Join(root, "b")); !strings.Contains(out, "Restored in memory") || !strings.Contains(out, "the data of db are not in the backup: it is not active") {
 		t.Errorf("not active:\n%s", out)
 	}
-	if without, err := backupsIn(filepath.Join(root, "b")); err != nil || !strings.Contains(crm(1, "backup", "verify", "--identity", identity, without[0].File), "without the data of db") {
+	if without, err := backup.InFolder(filepath.Join(root, "b")); err != nil || !strings.Contains(crm(1, "backup", "verify", "--identity", identity, without[0].File), "without the data of db") {
 		t.Errorf("a backup without its data passes (%v)", err)
 	}
-	if _, err := os.Stat(filepath.Join(root, "var", verifiedFile)); err == nil {
+	if _, err := os.Stat(filepath.Join(root, "var", backup.VerifiedFile)); err == nil {
 		t.Error("a backup without its data counts as tried")
 	}
 	c.mu.Lock()
@@ -103,7 +103,7 @@ func TestBackup_Data(t *testing.T) {
 		t.Errorf("asked %+v, want %+v first", asked, want)
 	}
 	throughPrograms(t, crm, identity, text)
-	files, err := backupsIn(dir)
+	files, err := backup.InFolder(dir)
 	if err != nil || len(files) != 1 {
 		t.Fatalf("backups: %v, %v", files, err)
 	}
@@ -122,7 +122,7 @@ func TestBackup_Data(t *testing.T) {
 	c.dump = func(r api.DumpRequest) (api.DumpReply, error) {
 		cluster := strings.TrimSuffix(filepath.Base(file), file[strings.LastIndexByte(file, '-'):])
 		for i := range 60 {
-			name := filepath.Join(none, backupName(cluster, time.Now().UTC().Add(time.Duration(i-50)*time.Second)))
+			name := filepath.Join(none, backup.Name(cluster, time.Now().UTC().Add(time.Duration(i-50)*time.Second)))
 			if err := errors.Join(os.MkdirAll(none, 0o700), os.WriteFile(name, nil, 0o600)); err != nil {
 				t.Fatal(err)
 			}
@@ -130,7 +130,7 @@ func TestBackup_Data(t *testing.T) {
 		return whole(r)
 	}
 	crm(1, "backup", "create", "--recipient", text, none)
-	if left, err := filepath.Glob(filepath.Join(none, "*"+dataSuffix)); err != nil || len(left) > 0 {
+	if left, err := filepath.Glob(filepath.Join(none, "*"+".data.age")); err != nil || len(left) > 0 {
 		t.Errorf("data without a backup: %v, %v", left, err)
 	}
 	changed := append([]byte{}, sealed.Bytes()...)
@@ -174,7 +174,7 @@ func TestBackup(t *testing.T) {
 			t.Errorf("%q is missing in:\n%s", want, out)
 		}
 	}
-	if _, err := os.Stat(filepath.Join(root, "var", verifiedFile)); err != nil {
+	if _, err := os.Stat(filepath.Join(root, "var", backup.VerifiedFile)); err != nil {
 		t.Error(err)
 	}
 	words := strings.Fields(crm(0, "backup", "list"))
@@ -211,23 +211,6 @@ func TestBackup(t *testing.T) {
 	}
 }
 
-// What a killed backup has left is removed after a day, and not while another one may be writing it.
-func TestDropUnfinished(t *testing.T) {
-	t.Parallel()
-	dir, now := t.TempDir(), time.Now()
-	for name, age := range map[string]time.Duration{".backup-1": 25 * time.Hour, ".backup-2": time.Hour, "web.age": 99 * time.Hour} {
-		path := filepath.Join(dir, name)
-		if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chtimes(path, now, now.Add(-age))); err != nil {
-			t.Fatal(err)
-		}
-	}
-	dropUnfinished(dir, now)
-	left, err := os.ReadDir(dir)
-	if err != nil || len(left) != 2 || left[0].Name() != ".backup-2" {
-		t.Errorf("left are %v, %v", left, err)
-	}
-}
-
 // throughPrograms stores a backup with the data of db by one program, and gets all back by another.
 func throughPrograms(t *testing.T, crm func(int, ...string) string, identity, recipient string) {
 	dir := t.TempDir()
@@ -255,30 +238,5 @@ func throughPrograms(t *testing.T, crm func(int, ...string) string, identity, re
 	}
 	if out := crm(1, "backup", "create", "--recipient", recipient, "--program", program("cut", `head -c -1 >"$1"`), "--fetch", get); !strings.Contains(out, "cannot be read back") {
 		t.Errorf("a store that loses a byte:\n%s", out)
-	}
-}
-
-// Backups without the data of a service do not push out those that have them; those of a service that is gone do not stay.
-func TestDropOld(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	name := func(day int) string { return backupName("web", time.Date(2026, 3, day, 0, 0, 0, 0, time.UTC)) }
-	for day, resource := range []string{"gone", "db", "db", "db", "", "", ""} {
-		for _, file := range []string{name(day + 1), dataFile(name(day+1), resource)} {
-			if err := os.WriteFile(filepath.Join(dir, strings.Replace(file, "..data", "", 1)), nil, 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	if err := dropOld(dir, name(7), 2, []string{"db"}); err != nil {
-		t.Fatal(err)
-	}
-	var days []int
-	list, err := backupsIn(dir)
-	for _, b := range list {
-		days = append(days, b.Time.Day())
-	}
-	if data, _ := filepath.Glob(filepath.Join(dir, "*"+dataSuffix)); err != nil || !slices.Equal(days, []int{3, 4, 6, 7}) || len(data) != 2 {
-		t.Errorf("left are the days %v with %v, %v", days, data, err)
 	}
 }

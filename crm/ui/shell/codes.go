@@ -86,10 +86,9 @@ var errorCodes = []errorCode{
 		[]string{"each node keeps those that it made as leader", `"crm history decisions" lists what is known`}},
 	{"log-damaged", "An audit log is not as it was written: a record was changed, or its end is missing.", "Whoever did it may have had root's rights on that node. `crm audit forward` keeps a copy elsewhere.",
 		[]string{"keep the folders as they are, and compare them with what was sent elsewhere"}},
-	{"no-recipient", "A backup is encrypted to somebody, and nobody is named.", "Keep the key outside the cluster, or a fire takes both.",
-		[]string{"crm backup key FILE, on a machine outside the cluster, makes a key; write the recipient that it prints into %s, or give --recipient"}},
+	{"no-recipient", "A backup is encrypted to somebody, and nobody is named.", "Keep the key outside the cluster, or a fire takes both.", nil},
 	{"no-data", "The data of a resource could not be had for a backup, or a backup has none.", "The rest of the backup was made. See docs/operating/backup.md.",
-		[]string{"a resource has data in the backups that are made while its meta-attribute %s names a program", "%s on %s writes them, while %s is active there, for those whom backup-recipients names there"}},
+		[]string{"a resource has data in the backups that are made while its meta-attribute %s names a program"}},
 	{"no-folder", "The folder is not there.", "", []string{"crm backup create %s"}},
 
 	{"secret-open", "The password stands in the configuration, and not in the secret store.", "`crm secret adopt` seals all of them.", []string{"crm resource secret %s stash %s"}},

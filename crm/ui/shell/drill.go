@@ -7,12 +7,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin/drill"
+	"github.com/quorate/quorate/crm/admin/failover"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
-	"github.com/quorate/quorate/crm/store/command"
 )
 
 // drillRow is the command crm drill.
@@ -113,7 +113,7 @@ func (s *Shell) cmdDrill(c *call) error {
 func play(rest, in policy.Input, snap *editor.Snapshot, sc drill.Scenario) (*drill.Result, error) {
 	if snap.State != nil {
 		for _, node := range sc.Lost {
-			before, err := untilRecovery(snap.State, node, leaderOf(snap), in.Now)
+			before, err := failover.UntilRecovery(snap.State, node, leaderOf(snap), in.Now)
 			if err != nil {
 				return nil, err
 			}
@@ -139,17 +139,6 @@ func onlineNodes(in policy.Input) (names []string) {
 		}
 	}
 	return names
-}
-
-// untilRecovery is the time from the loss of a node until its services begin to start elsewhere.
-func untilRecovery(st *command.State, node, leader string, now time.Time) (sum time.Duration, err error) {
-	spans, err := lossOf(st, node, leader, now)
-	for _, part := range spans {
-		if part.what != "start" {
-			sum += part.time
-		}
-	}
-	return sum, err
 }
 
 func printDrill(s *Shell, r *drill.Result) {

@@ -10,7 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/drill"
+	"github.com/quorate/quorate/crm/admin/failover"
+	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -177,7 +180,7 @@ func (d *liveDrill) choose(c *call, o *liveOptions, st *command.State, local *ap
 			return hint(errors.New("fencing is off: the services of a lost node would run twice"), "crm configure property fencing-enabled=true, with a device")
 		}
 		for _, name := range sc.Lost {
-			if f := fencingSpan(st, name); f.time == 0 {
+			if !failover.CanFence(st, name) {
 				return hint(fmt.Errorf("nothing can fence %s: its services would stay down", name), "crm configure primitive NAME stonith:AGENT ...")
 			}
 		}
@@ -202,14 +205,13 @@ func (s *Shell) healthy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cluster, err := policy.Read(v.Input(time.Now()))
+	look, err := health.Read(v, time.Now())
 	if err != nil {
 		return err
 	}
-	look := &outlook{cluster: cluster, state: v.State, local: v.Local, quorate: v.Quorate}
 	var wrong []string
-	waiting := look.homeless() // a drill takes nothing from these, and they may wait on purpose, as for a ticket
-	for _, n := range look.notices() {
+	waiting := look.Homeless() // a drill takes nothing from these, and they may wait on purpose, as for a ticket
+	for _, n := range look.Notices() {
 		if !slices.Contains(waiting, n) {
 			wrong = append(wrong, n.What)
 		}
@@ -217,7 +219,7 @@ func (s *Shell) healthy(ctx context.Context) error {
 	if len(wrong) == 0 {
 		return nil
 	}
-	return hint(fmt.Errorf("the cluster is not well, so nothing was done: %s", some(wrong)), "mend that first: crm top says how")
+	return hint(fmt.Errorf("the cluster is not well, so nothing was done: %s", admin.Some(wrong)), "mend that first: crm top says how")
 }
 
 // consent has a person type the name of the cluster.
@@ -255,7 +257,7 @@ func (d *liveDrill) run(ctx context.Context) error {
 	}
 	d.report.Begins = reply.Begins
 	if d.what == "disk" {
-		d.say("%s cannot write its log until it is restarted, or until %s", d.cut[0], clock(reply.Begins.Add(d.limit)))
+		d.say("%s cannot write its log until it is restarted, or until %s", d.cut[0], admin.Clock(reply.Begins.Add(d.limit)))
 	} else {
 		d.say("%s: links are pulled; Ctrl-C puts them back", strings.Join(d.cut, ", "))
 	}
@@ -267,7 +269,7 @@ func (d *liveDrill) run(ctx context.Context) error {
 	defer done()
 	if d.what != "disk" {
 		if _, err := d.cl.Drill(after, api.DrillRequest{Nodes: d.cut}); err != nil {
-			d.problem("the links come back by themselves at %s: %v", clock(reply.Begins.Add(d.limit)), explain(err))
+			d.problem("the links come back by themselves at %s: %v", admin.Clock(reply.Begins.Add(d.limit)), explain(err))
 		}
 		d.say("links are back")
 	}

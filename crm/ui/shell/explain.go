@@ -153,7 +153,7 @@ func (s *Shell) printFailures(c *model.Cluster, answers []reasons.Instance) {
 		why := agents.Result{Status: agents.Status(f.Op.Status), RC: agents.ExitCode(f.Op.RC), Reason: f.Op.ExitReason}.Describe()
 		when := ""
 		if f.Op.LastRCChange > 0 {
-			when = " at " + clock(time.Unix(f.Op.LastRCChange, 0))
+			when = " at " + admin.Clock(time.Unix(f.Op.LastRCChange, 0))
 		}
 		s.printf("The %s of %s on %s failed%s: %s\n", f.Op.Operation, f.Resource.ID, f.Node.Name, when, why)
 		if f.Op.ExitReason != "" || f.Op.Output == "" {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin/fencecheck"
+	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -170,8 +171,8 @@ func TestCheckFencing_Relies(t *testing.T) {
 		}
 	}
 	st.Document.Config.Resources = []*cib.Resource{pill}
-	if got := unguardedTroubles(st); len(got) != 1 || !strings.HasPrefix(got[0], "Node beta CANNOT be fenced") {
-		t.Errorf("unguardedTroubles() = %q", got)
+	if got := health.UnguardedTroubles(st); len(got) != 1 || !strings.HasPrefix(got[0], "Node beta CANNOT be fenced") {
+		t.Errorf("health.UnguardedTroubles() = %q", got)
 	}
 	if got := watchdogText(st); !strings.Contains(got, "alpha watches the shared disk") {
 		t.Errorf("watchdogText() = %q", got)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 )
@@ -57,7 +58,7 @@ func (s *Shell) cmdSecretCheck(c *call) error {
 		s.table(rows)
 	}
 	if err == nil && len(failed) > 0 {
-		err = coded("no-secret", fmt.Errorf("not every node can resolve %s", some(slices.Compact(failed))), "what uses a secret does not start on a node that lacks it")
+		err = coded("no-secret", fmt.Errorf("not every node can resolve %s", admin.Some(slices.Compact(failed))), "what uses a secret does not start on a node that lacks it")
 	}
 	return err
 }

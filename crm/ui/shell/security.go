@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/auditproof"
+	"github.com/quorate/quorate/crm/admin/backup"
 	"github.com/quorate/quorate/crm/admin/drill"
 	"github.com/quorate/quorate/crm/admin/security"
 	"github.com/quorate/quorate/crm/audit"
@@ -43,7 +45,7 @@ func (s *Shell) cmdScore(c *call) error {
 		return err
 	}
 	f := &security.Facts{State: st, Local: l, Now: time.Now().UTC(), Metadata: s.metadataOf(c.ctx)}
-	if text, err := os.ReadFile(filepath.Join(s.folder("var"), verifiedFile)); err == nil {
+	if text, err := os.ReadFile(filepath.Join(s.folder("var"), backup.VerifiedFile)); err == nil {
 		if at, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
 			f.Backup = time.Unix(at, 0)
 		}
@@ -60,7 +62,7 @@ func (s *Shell) cmdScore(c *call) error {
 	}
 	for _, a := range answers {
 		if a.Bad != "" {
-			f.Logs = append(f.Logs, fmt.Sprintf("the audit log of %s was changed or is damaged: %s", whoseLog(&a), a.Bad))
+			f.Logs = append(f.Logs, fmt.Sprintf("the audit log of %s was changed or is damaged: %s", auditproof.WhoseLog(&a), a.Bad))
 		}
 	}
 	for _, text := range silent {

@@ -3,7 +3,6 @@ package shell
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -13,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
-	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
@@ -209,42 +208,30 @@ func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
 		status.Describe(doc, snap.State)
 		r.o.Fencing = status.FencingEvents(snap.State)
 	}
-	quorate := leader != "" || snap.State == nil && cib.IsTrue(doc.Head.HaveQuorum)
-	cluster, err := policy.Read(policy.Input{Document: doc, Now: time.Now(), Quorate: quorate})
+	look, err := health.Read(v, time.Now())
 	if err != nil {
 		return err
 	}
+	cluster, quorate := look.Cluster, v.Quorate
 	if snap.State != nil {
 		status.FeatureSets(cluster)
 	}
-	look := &outlook{cluster: cluster, state: snap.State, local: local, quorate: quorate}
 	if r.top {
 		s.printTop(look, leader, r.width)
 		return nil
 	}
-	troubles := linkTroubles(local)
-	if snap.State != nil {
-		troubles = append(troubles, fencingTroubles(snap.State, cluster)...)
-		troubles = append(troubles, quarantineTroubles(snap.State, cluster)...)
-	}
-	if local != nil {
-		troubles = append(troubles, editor.DescribeDeferrals(local.Deferred, shownDeferrals)...)
-	}
 	switch {
 	case r.output == "json":
-		return s.statusJSON(look, snap, leader, troubles)
+		return s.printJSON(look.Report(leader))
 	case r.output == "xml":
 		s.statusXML(cluster, snap, r)
 	case r.simple:
-		return s.statusSimple(cluster, quorate, linkTroubles(local))
+		return s.statusSimple(cluster, quorate, health.LinkTroubles(local))
 	default:
-		s.statusText(cluster, snap, leader, quorate, troubles, r)
+		s.statusText(cluster, snap, leader, quorate, look.Troubles(), r)
 	}
 	return nil
 }
-
-// shownDeferrals is how many of the things that wait are shown; JSON has what the node knows of them.
-const shownDeferrals = 5
 
 // statusXML prints everything in the form of the field's crm_mon.
 func (s *Shell) statusXML(cluster *model.Cluster, snap *editor.Snapshot, r *statusRequest) {
@@ -365,49 +352,6 @@ func ownProperty(st *command.State, name string) string {
 		}
 	}
 	return ""
-}
-
-// statusView is the JSON form of the status.
-type statusView struct {
-	Cluster   string         `json:"cluster,omitempty"`
-	Leader    string         `json:"leader,omitempty"`
-	Quorate   bool           `json:"quorate"`
-	Fencing   bool           `json:"fencing_enabled"`
-	Troubles  []string       `json:"troubles,omitempty"` // of links and fencing, as the text says them
-	Notices   []notice       `json:"notices,omitempty"`  // what is to be known, the most urgent first
-	Running   int            `json:"services_running"`
-	Services  int            `json:"services"`
-	Nodes     []api.Node     `json:"nodes"`
-	Resources []api.Resource `json:"resources"`
-	Failures  []api.Failure  `json:"failures,omitempty"`
-	Pending   []pendingView  `json:"pending,omitempty"`
-}
-
-type pendingView struct {
-	Node, Task, Resource string
-}
-
-func (s *Shell) statusJSON(look *outlook, snap *editor.Snapshot, leader string, troubles []string) error {
-	c := look.cluster
-	v := statusView{Leader: leader, Quorate: look.quorate, Troubles: troubles, Notices: look.notices(), Fencing: cib.IsTrue(cib.EffectiveProperty(snap.Doc, "fencing-enabled")),
-		Nodes: []api.Node{}, Resources: []api.Resource{}}
-	v.Running, v.Services = runningServices(c)
-	if snap.State != nil {
-		v.Cluster = snap.State.ClusterName()
-		for _, p := range snap.State.Pending {
-			v.Pending = append(v.Pending, pendingView{p.Node, p.Task, p.Resource})
-		}
-	}
-	for _, n := range c.Nodes {
-		v.Nodes = append(v.Nodes, status.ViewNode(n))
-	}
-	for _, r := range c.Resources {
-		v.Resources = append(v.Resources, status.ViewResource(r))
-	}
-	v.Failures = status.ViewFailures(c)
-	enc := json.NewEncoder(s.out)
-	enc.SetIndent("", "  ")
-	return enc.Encode(v)
 }
 
 func parseWait(text string) (time.Duration, error) {

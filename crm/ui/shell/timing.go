@@ -1,35 +1,16 @@
 package shell
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/failover"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/node/timing"
-	"github.com/quorate/quorate/crm/policy"
-	reasons "github.com/quorate/quorate/crm/policy/explain"
-	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/crm/transition"
-	"github.com/quorate/quorate/crm/verify"
-	"github.com/quorate/quorate/fencing"
 )
-
-// electionBackstop is how long an election takes at worst, when the votes of the first one were lost: raft tries again by itself
-// after 5 to 10 s. Usually it takes one way there and back.
-const electionBackstop = 10 * time.Second
-
-// span is one part of the time in which the services of a lost node are down.
-type span struct {
-	what string
-	time time.Duration
-	why  string
-}
 
 func (s *Shell) cmdTiming(c *call) error {
 	if len(c.args) != 0 {
@@ -47,14 +28,14 @@ func (s *Shell) cmdTiming(c *call) error {
 	if err != nil {
 		return explain(err)
 	}
-	v, err := viewTiming(st, l.Leader, time.Now().UTC())
+	v, err := failover.Of(st, l.Leader, time.Now().UTC())
 	if err != nil {
 		return err
 	}
 	if c.json {
 		err = s.printJSON(v)
 	} else {
-		v.print(s.out)
+		printTiming(s.out, v)
 	}
 	if err == nil && len(v.Contradictions) > 0 {
 		err = failf("invalid", "the timings contradict each other")
@@ -62,54 +43,7 @@ func (s *Shell) cmdTiming(c *call) error {
 	return err
 }
 
-// timingView says for each node how long its services are down at worst when it is lost, and names settings that contradict each other.
-type timingView struct {
-	Nodes          []lossView `json:"nodes"`
-	Contradictions []string   `json:"contradictions"`
-
-	Budget *budgetView `json:"budget,omitempty"`
-	Limits []limitView `json:"limits"`
-}
-
-type lossView struct {
-	Node         string     `json:"node"`
-	Milliseconds int64      `json:"milliseconds"`
-	Parts        []spanView `json:"parts"`
-}
-
-type spanView struct {
-	Part         string `json:"part"`
-	Milliseconds int64  `json:"milliseconds"`
-	Why          string `json:"why"`
-}
-
-func viewTiming(st *command.State, leader string, now time.Time) (*timingView, error) {
-	v := &timingView{Nodes: []lossView{}, Contradictions: append([]string{}, contradictions(st)...)}
-	v.Limits = viewLimits(st.Document)
-	var over string
-	if v.Budget, over = viewBudget(st); over != "" {
-		v.Contradictions = append(v.Contradictions, over)
-	}
-	for i := range st.Members {
-		m := &st.Members[i]
-		if m.Removed || !m.Online {
-			continue
-		}
-		spans, err := lossOf(st, m.Name, leader, now)
-		if err != nil {
-			return nil, err
-		}
-		n := lossView{Node: m.Name}
-		for _, p := range spans {
-			n.Milliseconds += p.time.Milliseconds()
-			n.Parts = append(n.Parts, spanView{p.what, p.time.Milliseconds(), p.why})
-		}
-		v.Nodes = append(v.Nodes, n)
-	}
-	return v, nil
-}
-
-func (v *timingView) print(w io.Writer) {
+func printTiming(w io.Writer, v *failover.Timing) {
 	fmt.Fprintln(w, "When a node is lost, its services run elsewhere at the latest after:")
 	for _, n := range v.Nodes {
 		fmt.Fprintf(w, "%s: %v\n", n.Node, time.Duration(n.Milliseconds)*time.Millisecond)
@@ -120,168 +54,11 @@ func (v *timingView) print(w io.Writer) {
 	fmt.Fprintln(w, "These are time-outs: a device that answers, and services that start, are as fast as they are.")
 	printLimits(w, v.Limits)
 	if v.Budget != nil {
-		fmt.Fprintln(w, v.Budget.text())
+		fmt.Fprintln(w, budgetText(v.Budget))
 	}
 	for _, text := range v.Contradictions {
 		fmt.Fprintln(w, "CONTRADICTION:", text)
 	}
-}
-
-// lossOf adds up what follows the loss of a node.
-func lossOf(st *command.State, node, leader string, now time.Time) ([]span, error) {
-	t, _, _ := timing.Of(st.Document)
-	spans := []span{{"detection", 2*t.Dead + t.Interval, fmt.Sprintf("dead-after %v, up to twice that while heartbeats come irregularly, and a heartbeat of %v", t.Dead, t.Interval)}}
-	if node == leader {
-		spans = append(spans, span{"election", electionBackstop, "it leads: another leader is elected, usually at once; at worst, when votes are lost, by raft's own time-out"})
-	}
-	fence := fencingSpan(st, node)
-	if node == leader && mayVote(st) == 2 && fence.time > 0 {
-		wait := headStart(st)
-		fence.time, fence.why = fence.time+wait, fmt.Sprintf("its head start of %v as the leader of two; then %s", wait, fence.why)
-	}
-	spans = append(spans, fence)
-	in, err := reasons.WhatIf(policy.Input{Document: command.PolicyDocument(st, leader), Now: now, Quorate: true}, "node "+node+" lost")
-	if err != nil {
-		return nil, err
-	}
-	d, err := policy.Decide(in)
-	if err != nil {
-		return nil, err
-	}
-	took, path := longest(d.Graph)
-	why := "nothing would start elsewhere"
-	if len(path) > 0 {
-		why = "time-outs of " + strings.Join(path, ", ")
-	}
-	return append(spans, span{"start", took, why}), nil
-}
-
-// mayVote counts the members that are not barred from voting.
-func mayVote(st *command.State) (count int) {
-	for i := range st.Members {
-		m := &st.Members[i]
-		if n := st.Document.Config.Node(m.Name); !m.Removed && (n == nil || !strings.EqualFold(n.Voter, "no")) {
-			count++
-		}
-	}
-	return count
-}
-
-// headStart is how long the leader of two voters is left alone at worst.
-func headStart(st *command.State) time.Duration {
-	devices := usableDevices(st, func(agent string) bool { return !command.ByDisk(agent) })
-	return timing.HeadStart(st, devices, func(string) bool { return true })
-}
-
-// usableDevices are the fence devices that are not stopped and whose agent is wanted.
-func usableDevices(st *command.State, wanted func(agent string) bool) []fencing.Device {
-	devices, _ := verify.FenceDevices(st.Document)
-	usable := verify.UsableFenceDevices(st.Document, time.Now())
-	return slices.DeleteFunc(devices, func(d fencing.Device) bool {
-		return !slices.ContainsFunc(usable, func(u verify.FenceDevice) bool { return u.ID == d.ID && wanted(u.Agent.Type) })
-	})
-}
-
-// fencingSpan is how long the devices for a node may take together.
-func fencingSpan(st *command.State, node string) span {
-	if n := st.Document.Config.Node(node); n != nil && n.Witness {
-		return span{what: "fencing", why: "a witness runs nothing, and is not fenced"}
-	}
-	timeout := fencing.DefaultTimeout
-	if ms, err := cib.ParseInterval(cib.EffectiveProperty(st.Document, "fencing-timeout")); err == nil && ms > 0 {
-		timeout = time.Duration(ms) * time.Millisecond
-	}
-	devices := usableDevices(st, func(agent string) bool { return !slices.Contains(command.Unguarded(st, agent), node) })
-	levels, _ := fencing.Plan(fencing.Subject{Target: node, Action: fencing.Reboot}, devices, verify.FenceTopology(st.Document))
-	out := span{what: "fencing"}
-	var parts []string
-	if ms, err := cib.ParseInterval(cib.EffectiveProperty(st.Document, "priority-fencing-delay")); err == nil && ms > 0 && len(levels) > 0 {
-		out.time = time.Duration(ms) * time.Millisecond
-		parts = append(parts, fmt.Sprintf("priority-fencing-delay %v", out.time))
-	}
-	for i, level := range levels {
-		took := time.Duration(0)
-		for _, id := range level {
-			at := slices.IndexFunc(devices, func(d fencing.Device) bool { return d.ID == id })
-			took += devices[at].Longest(node, timeout, i == 0 && id == level[0])
-		}
-		parts = append(parts, fmt.Sprintf("%s %v", strings.Join(level, "+"), took))
-		out.time += took
-	}
-	if wait := command.WatchdogWait(st, node); wait > 0 {
-		out.time = max(out.time, wait)
-		parts = append(parts, fmt.Sprintf("its watchdog %v from the beginning", wait))
-	}
-	if len(parts) == 0 {
-		out.why = "NOTHING can fence it: its services stay down until an administrator says that it is off"
-		return out
-	}
-	out.why = "one after the other until one has confirmed: " + strings.Join(parts, ", ") + "; the time-outs of the operation and of the question whether it is off"
-	return out
-}
-
-// longest is the longest chain of operations that wait for each other, by their time-outs, and what it consists of.
-func longest(g *transition.Graph) (time.Duration, []string) {
-	type chain struct {
-		time time.Duration
-		last int // the synapse before; -1 = none
-		busy bool
-		done bool
-	}
-	chains := make([]chain, len(g.Synapses))
-	own := func(i int) time.Duration {
-		a := &g.Synapses[i].Action
-		interval, ms := "", int64(0)
-		for _, x := range a.Attributes {
-			switch x.Name {
-			case "CRM_meta_interval":
-				interval = x.Value
-			case "CRM_meta_timeout":
-				ms, _ = strconv.ParseInt(x.Value, 10, 64)
-			}
-		}
-		if a.Kind != transition.ResourceOp || interval != "" && interval != "0" || a.Resource != nil && a.Resource.Class == "stonith" { // a fence device is no service
-			return 0
-		}
-		return time.Duration(ms) * time.Millisecond
-	}
-	var walk func(i int) time.Duration
-	walk = func(i int) time.Duration {
-		c := &chains[i]
-		if c.done || c.busy {
-			return c.time
-		}
-		c.busy, c.last = true, -1
-		before := time.Duration(0)
-		for _, in := range g.Synapses[i].Inputs {
-			if in.Synapse < 0 {
-				continue
-			}
-			if t := walk(in.Synapse); t > before || c.last < 0 {
-				before, c.last = t, in.Synapse
-			}
-		}
-		c.time, c.done = before+own(i), true
-		return c.time
-	}
-	end := -1
-	for i := range g.Synapses {
-		if t := walk(i); t > 0 && (end < 0 || t > chains[end].time) {
-			end = i
-		}
-	}
-	if end < 0 {
-		return 0, nil
-	}
-	var path []string
-	for i := end; i >= 0; i = chains[i].last {
-		if t := own(i); t > 0 {
-			a := &g.Synapses[i].Action
-			path = append(path, fmt.Sprintf("%s %s %v", a.Resource.ID, a.Task, t))
-		}
-	}
-	slices.Reverse(path)
-	return chains[end].time, path
 }
 
 // tellContradictions warns of times that contradict each other since a change of properties: those of the nodes count, too.
@@ -295,46 +72,31 @@ func (s *Shell) tellContradictions(ctx context.Context, was *cib.Document, chang
 	}
 	before := *st
 	before.Document = was
-	known := contradictions(&before)
-	for _, text := range contradictions(st) {
+	known := failover.Contradictions(&before)
+	for _, text := range failover.Contradictions(st) {
 		if !slices.Contains(known, text) {
 			s.warn("%s", text)
 		}
 	}
 }
 
-// contradictions names settings that cannot work together, with the sum.
-func contradictions(st *command.State) (list []string) {
-	doc := st.Document
-	list = timing.Contradictions(doc)
-	timeout := fencing.DefaultTimeout
-	if ms, err := cib.ParseInterval(cib.EffectiveProperty(doc, "fencing-timeout")); err == nil && ms > 0 {
-		timeout = time.Duration(ms) * time.Millisecond
+func printLimits(w io.Writer, list []failover.Limit) {
+	_, _ = fmt.Fprintln(w, "Limits, and what happens when each has passed:")
+	for _, l := range list {
+		_, _ = fmt.Fprintf(w, "  %-15s %8v  %s\n", l.Limit, time.Duration(l.Milliseconds)*time.Millisecond, l.Then)
 	}
-	priority, _ := cib.ParseInterval(cib.EffectiveProperty(doc, "priority-fencing-delay"))
-	devices, params := verify.FenceDevices(doc)
-	for i := range devices {
-		d := &devices[i]
-		sum, parts := time.Duration(0), []string(nil)
-		for _, name := range []string{"delay", "login_timeout", "power_wait", "power_timeout"} { // what the agent itself may wait, one after the other
-			if seconds, err := strconv.ParseFloat(params[i][name], 64); err == nil && seconds > 0 && seconds < 1e6 {
-				sum += time.Duration(seconds * float64(time.Second))
-				parts = append(parts, fmt.Sprintf("%s %ss", name, params[i][name]))
-			}
-		}
-		if own := cmp.Or(d.Off.Timeout, d.Reboot.Timeout, timeout); sum >= own {
-			list = append(list, fmt.Sprintf("device %s: %s = %v, and it is ended after %v: raise pcmk_reboot_timeout", d.ID, strings.Join(parts, " + "), sum, own))
-		}
-		if p := time.Duration(priority) * time.Millisecond; p > 0 && p <= max(d.Delay, d.DelayMax) {
-			list = append(list, fmt.Sprintf("device %s: its delay of up to %v is not less than priority-fencing-delay %v, which then decides nothing", d.ID, max(d.Delay, d.DelayMax), p))
-		}
-	}
-	if limit, relied := command.WatchdogTimeout(doc); relied && limit > 0 {
-		for i := range st.Members {
-			if own, armed := command.Watchdog(st, st.Members[i].Name); armed && own > limit {
-				list = append(list, fmt.Sprintf("fencing-watchdog-timeout %v is less than the %v within which the watchdog of %s resets it: nobody relies on it", limit, own, st.Members[i].Name))
-			}
-		}
-	}
-	return list
 }
+
+// budgetText is a line for people.
+func budgetText(v *failover.Budget) string {
+	text := fmt.Sprintf("Budget: %v, of which %v are left for the fence device and the start of the services; %s", milliseconds(v.Milliseconds), milliseconds(v.Left), v.Why)
+	if v.Fencing > 0 {
+		text += fmt.Sprintf("; the slowest fencing on record took %v", milliseconds(v.Fencing))
+	}
+	if v.Start > 0 {
+		text += fmt.Sprintf("; the slowest start on record took %v", milliseconds(v.Start))
+	}
+	return text
+}
+
+func milliseconds(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/failover"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -14,11 +15,11 @@ func TestTimingReport(t *testing.T) {
 	t.Parallel()
 	st := fenced("", nil, fenceDevice("power", "pcmk_host_list", "alpha beta", "pcmk_reboot_timeout", "20s", "pcmk_status_timeout", "5s"))
 	var out strings.Builder
-	v, err := viewTiming(st, "alpha", time.Unix(0, 0))
+	v, err := failover.Of(st, "alpha", time.Unix(0, 0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	v.print(&out)
+	printTiming(&out, v)
 	for _, want := range []string{"alpha: 38.1s", "beta: 28.1s", "power 25s", "nothing would start elsewhere"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, &out)
@@ -27,7 +28,7 @@ func TestTimingReport(t *testing.T) {
 	st = fenced("5s", map[string]string{"alpha": "10000"}, fenceDevice("power", "power_wait", "15", "power_timeout", "20", "pcmk_reboot_timeout", "30", "pcmk_delay_max", "9s"))
 	st.Document.Config.Cluster.Timing = cib.TimingSettings{QuorumTimeout: "1s"}
 	st.Document.Config.Properties = append(st.Document.Config.Properties, cib.AttributeSet{Pairs: []cib.NVPair{{Name: "priority-fencing-delay", Value: "5s"}}})
-	got := strings.Join(contradictions(st), "\n")
+	got := strings.Join(failover.Contradictions(st), "\n")
 	for _, want := range []string{"dead-after 1.5s + heartbeat 100ms = 1.6s", "power_wait 15s + power_timeout 20s = 35s, and it is ended after 30s", "delay of up to 9s", "5s is less than the 10s"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("no %q in\n%s", want, got)
@@ -43,11 +44,11 @@ func TestTimingReport_Budget(t *testing.T) {
 	report := func() string {
 		t.Helper()
 		var out strings.Builder
-		v, err := viewTiming(st, "alpha", time.Unix(0, 0))
+		v, err := failover.Of(st, "alpha", time.Unix(0, 0))
 		if err != nil {
 			t.Fatal(err)
 		}
-		v.print(&out)
+		printTiming(&out, v)
 		return out.String()
 	}
 	if got := report(); !strings.Contains(got, "Budget: 5s, of which 2.934s are left") || strings.Contains(got, "CONTRADICTION") {
@@ -78,7 +79,7 @@ func TestTimingReport_HeadStart(t *testing.T) {
 	st := fenced("", nil, fenceDevice("power", "pcmk_host_list", "alpha beta", "pcmk_reboot_timeout", "20s", "pcmk_status_timeout", "5s"))
 	st.Members = st.Members[:2]
 	for _, want := range []int64{8000, 3500} {
-		v, err := viewTiming(st, "alpha", time.Unix(0, 0))
+		v, err := failover.Of(st, "alpha", time.Unix(0, 0))
 		if err != nil {
 			t.Fatal(err)
 		}

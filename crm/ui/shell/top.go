@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/status"
 )
@@ -18,21 +19,21 @@ func (s *Shell) cmdTop(c *call) error {
 }
 
 // noticeMarks begin notices in a terminal. They say the level without a colour.
-var noticeMarks = map[string]string{levelAct: "ACT", levelWait: "WAIT", levelLook: "LOOK"}
+var noticeMarks = map[string]string{"act": "ACT", "wait": "WAIT", "look": "LOOK"}
 
 // printTop writes first what is to be known, as the page does, then each node with its services. What needs a look comes first in each
 // list. width is that of the terminal; 0 = lines may be long.
-func (s *Shell) printTop(o *outlook, leader string, width int) {
-	c := o.cluster
+func (s *Shell) printTop(o *health.Outlook, leader string, width int) {
+	c := o.Cluster
 	online := 0
 	for _, n := range c.Nodes {
 		if n.Online && !n.Unclean {
 			online++
 		}
 	}
-	running, total := runningServices(c)
+	running, total := health.RunningServices(c)
 	head := fmt.Sprintf("%d of %d nodes online, %d of %d services running. ", online, len(c.Nodes), running, total)
-	if o.quorate {
+	if o.Quorate {
 		head += leader + " decides."
 	} else {
 		head += "WITHOUT quorum: nothing new is started."
@@ -41,7 +42,7 @@ func (s *Shell) printTop(o *outlook, leader string, width int) {
 		head += " Fencing is OFF."
 	}
 	s.printf("%s\n", wrap(head, width, 0))
-	for _, n := range o.notices() {
+	for _, n := range o.Notices() {
 		s.printf("%s\n", wrap(fmt.Sprintf("%-4s %s", noticeMarks[n.Level], n.What), width, 5))
 		if n.Does != "" {
 			s.printf("%s\n", wrap("     The cluster: "+n.Does, width, 5))
@@ -53,7 +54,7 @@ func (s *Shell) printTop(o *outlook, leader string, width int) {
 	s.printf("\n")
 
 	on := map[string][]string{}
-	eachPrimitive(c.Resources, func(r *model.Resource) {
+	health.EachPrimitive(c.Resources, func(r *model.Resource) {
 		name := r.ID
 		switch {
 		case r.Blocked:

@@ -6,38 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/upgrade"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
-	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/policy"
-	reasons "github.com/quorate/quorate/crm/policy/explain"
-	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/membership/quorum"
 )
-
-// upgradeNode is what "cluster upgrade plan" and "status" say of a node.
-type upgradeNode struct {
-	Node    string   `json:"node"`
-	Online  bool     `json:"online"`
-	Level   uint32   `json:"level"`             // newest feature level that its version can run
-	Moves   []string `json:"moves,omitempty"`   // services that go elsewhere while it is upgraded
-	Stops   []string `json:"stops,omitempty"`   // services that run nowhere meanwhile
-	Refused string   `json:"refused,omitempty"` // why it cannot be taken down now
-}
-
-// upgradeView is the answer to "cluster upgrade plan" and "status" as JSON.
-type upgradeView struct {
-	Level  uint32        `json:"level"`  // of the cluster
-	Newest uint32        `json:"newest"` // that all members can run
-	Nodes  []upgradeNode `json:"nodes"`  // in the order in which to upgrade them
-	// Outdated says that the levels of the nodes may be wrong: the leader runs the first release, which does not record them.
-	Outdated bool `json:"outdated,omitempty"`
-}
 
 func (s *Shell) cmdClusterUpgrade(c *call) error {
 	args, output, limit := c.args, "text", time.Duration(0)
@@ -83,7 +59,7 @@ func (s *Shell) cmdClusterUpgrade(c *call) error {
 	}
 	switch what {
 	case "plan", "status":
-		view, err := viewUpgrade(st, l.Leader, what == "plan")
+		view, err := upgrade.Of(st, l.Leader, what == "plan")
 		if err != nil {
 			return err
 		}
@@ -106,110 +82,7 @@ func (s *Shell) cmdClusterUpgrade(c *call) error {
 	return c.usage("%q: want plan, status, node or finish", what)
 }
 
-// viewUpgrade tells of each member which version it can run; with plan also what taking it down would do. The leader comes
-// last, so that leadership moves once.
-func viewUpgrade(st *command.State, leader string, plan bool) (*upgradeView, error) {
-	v := &upgradeView{Level: st.Feature}
-	for _, m := range st.Members {
-		if m.Removed {
-			continue
-		}
-		n := upgradeNode{Node: m.Name, Online: m.Online, Level: m.Feature}
-		if plan {
-			if err := n.judge(st, leader); err != nil {
-				return nil, err
-			}
-		}
-		if v.Newest == 0 || m.Feature < v.Newest {
-			v.Newest = m.Feature
-		}
-		if m.Name == leader && m.Feature < command.Level2 {
-			v.Outdated = true
-		}
-		v.Nodes = append(v.Nodes, n)
-	}
-	slices.SortStableFunc(v.Nodes, func(a, b upgradeNode) int {
-		return cmp.Or(cmp.Compare(a.Level, b.Level), bools(a.Node == leader, b.Node == leader), strings.Compare(a.Node, b.Node))
-	})
-	return v, nil
-}
-
-func bools(a, b bool) int {
-	switch {
-	case a == b:
-		return 0
-	case b:
-		return -1
-	}
-	return 1
-}
-
-// judge finds what happens while the node is down.
-func (n *upgradeNode) judge(st *command.State, leader string) error {
-	voters, others := 0, 0
-	for _, m := range st.Members {
-		if m.Removed {
-			continue
-		}
-		voters++
-		if m.Online && m.Name != n.Node {
-			others++
-		}
-	}
-	// Of two, the one that stays goes on alone, since the other leaves in order.
-	if need := quorum.Needed(min(voters, quorum.Target(voters))); others == 0 || voters > 2 && others < need {
-		n.Refused = fmt.Sprintf("without it %d of %d nodes would be there, and %d are needed: quorum would be lost", others, voters, need)
-		return nil
-	}
-	if !n.Online {
-		return nil
-	}
-	in := policy.Input{Document: command.PolicyDocument(st, leader), Now: time.Now().UTC(), Quorate: true}
-	in, err := reasons.WhatIf(in, "node "+n.Node+" standby")
-	if err != nil {
-		return err
-	}
-	d, err := policy.Decide(in)
-	if err != nil {
-		return err
-	}
-	here, served := map[string]bool{}, map[string]bool{}
-	cloned := map[string]bool{}
-	var walk func(list []*model.Resource, clone bool)
-	walk = func(list []*model.Resource, clone bool) {
-		for _, r := range list {
-			walk(r.Children, clone || r.Kind == cib.Clone)
-			if r.Kind != cib.Primitive || r.FenceDevice {
-				continue
-			}
-			name, _, _ := strings.Cut(r.ID, ":")
-			cloned[name] = clone
-			if r.Current() != nil && r.Current().Name == n.Node {
-				here[name] = true
-			}
-			if r.Assigned != nil && r.Assigned.Name != n.Node {
-				served[name] = true
-			}
-		}
-	}
-	walk(d.Cluster.Resources, false)
-	for name := range here {
-		switch {
-		case !served[name]:
-			n.Stops = append(n.Stops, name)
-		case !cloned[name]:
-			n.Moves = append(n.Moves, name)
-		}
-	}
-	slices.Sort(n.Moves)
-	slices.Sort(n.Stops)
-	if len(n.Stops) > 0 {
-		n.Refused = fmt.Sprintf("%s would run nowhere meanwhile", strings.Join(n.Stops, ", "))
-	}
-	return nil
-}
-
-func (s *Shell) showUpgrade(v *upgradeView, plan bool) {
+func (s *Shell) showUpgrade(v *upgrade.Status, plan bool) {
 	rows := [][]string{{"NODE", "STATE", "LEVEL"}}
 	if plan {
 		rows[0] = append(rows[0], "WHILE IT IS DOWN")
@@ -247,23 +120,13 @@ func (s *Shell) showUpgrade(v *upgradeView, plan bool) {
 }
 
 func (s *Shell) finishUpgrade(ctx context.Context, cl *client.Client, st *command.State) error {
-	newest := command.FeatureLevel
-	for _, m := range st.Members {
-		if !m.Removed && m.Feature < newest {
-			newest = m.Feature
-		}
+	newest, err := upgrade.NextLevel(st)
+	if err != nil {
+		return err
 	}
-	if st.Feature == command.FeatureLevel {
+	if newest == st.Feature {
 		s.info("nothing is left to do: the cluster is at feature level %d, as are all its nodes", st.Feature)
 		return nil
-	}
-	if newest <= st.Feature {
-		return failf("upgrade-waits", "the cluster stays at feature level %d: \"crm cluster upgrade status\" shows which nodes run no newer version", st.Feature)
-	}
-	for _, m := range st.Members {
-		if !m.Removed && !m.Online {
-			return failf("upgrade-waits", "the cluster stays at feature level %d: %s is offline and may come back with the older version; start it, or remove it", st.Feature, m.Name)
-		}
 	}
 	if s.interactive && !s.confirm("After this no node can go back to the older version. Go on?") {
 		return nil
@@ -277,14 +140,11 @@ func (s *Shell) finishUpgrade(ctx context.Context, cl *client.Client, st *comman
 
 // upgradeOne empties a node, waits until its daemon was exchanged, and lets services back.
 func (s *Shell) upgradeOne(ctx context.Context, cl *client.Client, st *command.State, leader, name string, limit time.Duration) (err error) {
-	m := st.Member(name)
-	if m == nil {
-		return notFound("no node is called %q", name)
-	}
-	n := upgradeNode{Node: name, Online: m.Online}
-	if err := n.judge(st, leader); err != nil {
+	n, err := upgrade.Check(st, leader, name)
+	if err != nil {
 		return err
 	}
+	m := st.Member(name)
 	if n.Refused != "" && !(s.opts.force && len(n.Stops) > 0) {
 		if len(n.Stops) > 0 {
 			return hint(errors.New(n.Refused), "give them a second place, or accept it with \"crm -F cluster upgrade node %s\"", name)

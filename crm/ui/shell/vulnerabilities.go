@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/advisory"
 	"github.com/quorate/quorate/crm/api"
 )
@@ -109,9 +110,9 @@ func (s *Shell) cmdVulnerabilities(c *call) error {
 	case err != nil:
 		return err
 	case len(v.affected()) > 0:
-		return failf("vulnerable", "known vulnerabilities on %s", some(v.affected()))
+		return failf("vulnerable", "known vulnerabilities on %s", admin.Some(v.affected()))
 	case len(v.Silent) > 0:
-		return failf("unhealthy", "not checked, as they are offline or run the first release: %s", some(v.Silent))
+		return failf("unhealthy", "not checked, as they are offline or run the first release: %s", admin.Some(v.Silent))
 	}
 	return nil
 }
@@ -134,7 +135,7 @@ func (s *Shell) printVulnerabilities(v *vulnerabilityView) {
 	}
 	s.table(rows)
 	for _, text := range slices.Sorted(maps.Keys(found)) {
-		s.printf("%s; on %s\n", text, some(found[text]))
+		s.printf("%s; on %s\n", text, admin.Some(found[text]))
 	}
 	if !v.Time.IsZero() {
 		s.printf("The database has %d entries and is of %s, %s ago.\n", v.Entries, v.Time.Format(time.DateOnly), number(int(time.Since(v.Time).Hours()/24), "day"))

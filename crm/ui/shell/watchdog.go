@@ -6,10 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/crm/verify"
 )
 
 func (s *Shell) cmdWatchdog(c *call) error {
@@ -99,20 +97,4 @@ func watchdogText(st *command.State) string {
 		b.WriteString("The others do not rely on that: crm configure property fencing-watchdog-timeout=-1 lets them wait as long as each node says\n")
 	}
 	return b.String()
-}
-
-// unguardedTroubles are the lines of a summary about nodes whose fencing relies on a watchdog that they have not reported.
-func unguardedTroubles(st *command.State) (lines []string) {
-	devices := verify.UsableFenceDevices(st.Document, time.Now())
-	_, relied := command.WatchdogTimeout(st.Document)
-	if !relied && len(devices) == 0 || slices.ContainsFunc(devices, func(d verify.FenceDevice) bool { return !command.NeedsGuard(st, d.Agent.Type) }) {
-		return nil
-	}
-	for i := range st.Members {
-		m := &st.Members[i]
-		if n := st.Document.Config.Node(m.Name); m.Online && n != nil && !n.Witness && command.WatchdogWait(st, m.Name) == 0 && (len(devices) == 0 || !command.GuardOf(st, m.Name).Disk) {
-			lines = append(lines, fmt.Sprintf("Node %s CANNOT be fenced: if it were lost, its services would start nowhere else (crm cluster watchdog test)", m.Name))
-		}
-	}
-	return lines
 }

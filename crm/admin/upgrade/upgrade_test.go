@@ -1,4 +1,4 @@
-package shell
+package upgrade
 
 import (
 	"strings"
@@ -11,8 +11,8 @@ func TestUpgrade_FinishWantsAllOnline(t *testing.T) {
 	t.Parallel()
 	st := &command.State{Feature: command.Level1, Members: []command.Member{
 		{Name: "gone", Removed: true}, {Name: "alpha", Online: true, Feature: command.Level2}, {Name: "beta", Feature: command.Level2}}}
-	if err := new(Shell).finishUpgrade(t.Context(), nil, st); err == nil || !strings.Contains(err.Error(), "beta is offline") {
-		t.Errorf("finishUpgrade() = %v", err)
+	if _, err := NextLevel(st); err == nil || !strings.Contains(err.Error(), "beta is offline") {
+		t.Errorf("NextLevel() = %v", err)
 	}
 }
 
@@ -20,7 +20,7 @@ func TestUpgrade_OutdatedUnderOldLeader(t *testing.T) {
 	t.Parallel()
 	st := &command.State{Feature: command.Level1, Members: []command.Member{{Name: "old", Feature: command.Level1}, {Name: "new", Feature: command.Level2}}}
 	for _, leader := range []string{"old", "new"} {
-		if v, err := viewUpgrade(st, leader, false); err != nil || v.Outdated != (leader == "old") {
+		if v, err := Of(st, leader, false); err != nil || v.Outdated != (leader == "old") {
 			t.Errorf("under the %s leader: %+v, %v", leader, v, err)
 		}
 	}

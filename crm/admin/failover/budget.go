@@ -1,4 +1,4 @@
-package shell
+package failover
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
-// budgetView says what becomes of the recovery budget: what is spent for certain, and what devices and services have taken so far.
-type budgetView struct {
+// Budget says what becomes of the recovery budget: what is spent for certain, and what devices and services have taken so far.
+type Budget struct {
 	Milliseconds int64  `json:"milliseconds"`
 	Spent        int64  `json:"spent_milliseconds"`
 	Left         int64  `json:"left_milliseconds"`
@@ -20,13 +20,13 @@ type budgetView struct {
 }
 
 // viewBudget returns nil where no budget is set. over says that the budget would not have been kept so far.
-func viewBudget(st *command.State) (v *budgetView, over string) {
+func viewBudget(st *command.State) (v *Budget, over string) {
 	budget := timing.BudgetOf(st.Document)
 	if budget == 0 {
 		return nil, ""
 	}
 	spent, why := timing.Sum(timing.Spent(st.Document))
-	v = &budgetView{Milliseconds: budget.Milliseconds(), Spent: spent.Milliseconds(), Left: max(0, budget-spent).Milliseconds(), Why: why}
+	v = &Budget{Milliseconds: budget.Milliseconds(), Spent: spent.Milliseconds(), Left: max(0, budget-spent).Milliseconds(), Why: why}
 	for i := range st.Fencing {
 		if f := &st.Fencing[i]; f.OK && f.By != "" && f.Op != "on" && f.Started > 0 {
 			v.Fencing = max(v.Fencing, f.Ended-f.Started)
@@ -50,15 +50,3 @@ func viewBudget(st *command.State) (v *budgetView, over string) {
 }
 
 func milliseconds(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
-
-// text is a line for people.
-func (v *budgetView) text() string {
-	text := fmt.Sprintf("Budget: %v, of which %v are left for the fence device and the start of the services; %s", milliseconds(v.Milliseconds), milliseconds(v.Left), v.Why)
-	if v.Fencing > 0 {
-		text += fmt.Sprintf("; the slowest fencing on record took %v", milliseconds(v.Fencing))
-	}
-	if v.Start > 0 {
-		text += fmt.Sprintf("; the slowest start on record took %v", milliseconds(v.Start))
-	}
-	return text
-}

@@ -1,7 +1,6 @@
-package shell
+package health
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -14,16 +13,16 @@ import (
 )
 
 // lostNode is a cluster of which gamma went while web and db ran there; db runs on beta by now.
-func lostNode() *outlook {
+func lostNode() *Outlook {
 	alpha, beta, gamma := &model.Node{Name: "alpha", Online: true}, &model.Node{Name: "beta", Online: true}, &model.Node{Name: "gamma"}
 	service := func(id string, on ...*model.Node) *model.Resource {
 		return &model.Resource{ID: id, ConfigID: id, Kind: cib.Primitive, Managed: true, Active: on}
 	}
 	web, db := service("web"), service("db", beta)
-	return &outlook{quorate: true,
-		cluster: &model.Cluster{Nodes: []*model.Node{alpha, beta, gamma}, Resources: []*model.Resource{web, db, service("mail", alpha)}, Options: model.Options{FencingEnabled: true}},
-		local:   &api.Local{Node: "alpha", Lost: []api.Lost{{Node: "gamma", Time: time.Now(), Index: 11, Services: []string{"db", "web"}}}},
-		state: &command.State{Document: &cib.Document{}, Members: []command.Member{{Name: "gamma"}},
+	return &Outlook{Quorate: true,
+		Cluster: &model.Cluster{Nodes: []*model.Node{alpha, beta, gamma}, Resources: []*model.Resource{web, db, service("mail", alpha)}, Options: model.Options{FencingEnabled: true}},
+		Local:   &api.Local{Node: "alpha", Lost: []api.Lost{{Node: "gamma", Time: time.Now(), Index: 11, Services: []string{"db", "web"}}}},
+		State: &command.State{Document: &cib.Document{}, Members: []command.Member{{Name: "gamma"}},
 			Fencing: []command.FencingRecord{{Target: "gamma", By: "alpha", Op: "off", OK: true, Ended: time.Now().UnixMilli(), Index: 12}}}}
 }
 
@@ -32,35 +31,35 @@ func TestNotices(t *testing.T) {
 	t.Parallel()
 	for _, row := range []struct {
 		name   string
-		change func(o *outlook, gamma *model.Node)
+		change func(o *Outlook, gamma *model.Node)
 		level  string
 		offer  string
 		says   []string // in what, does and do
 	}{
-		{"it was fenced", func(*outlook, *model.Node) {}, levelLook, "",
+		{"it was fenced", func(*Outlook, *model.Node) {}, levelLook, "",
 			[]string{"gamma is down since", "it was fenced at", "(off by alpha)", "db on beta", "Not running: web", "start it again"}},
-		{"it left in order", func(o *outlook, _ *model.Node) { o.local.Lost[0].Index, o.local.Lost[0].Services = 20, nil }, levelLook, "",
+		{"it left in order", func(o *Outlook, _ *model.Node) { o.Local.Lost[0].Index, o.Local.Lost[0].Services = 20, nil }, levelLook, "",
 			[]string{"it left in order", "crm cluster start"}},
-		{"somebody vouched for it", func(o *outlook, _ *model.Node) { o.state.Fencing[0].By, o.state.Fencing[0].Actor = "", "joe" }, levelLook, "",
+		{"somebody vouched for it", func(o *Outlook, _ *model.Node) { o.State.Fencing[0].By, o.State.Fencing[0].Actor = "", "joe" }, levelLook, "",
 			[]string{"joe confirmed at"}},
-		{"it is about to be fenced", func(o *outlook, gamma *model.Node) {
-			gamma.Unclean, o.state.Fencing, gamma.Running = true, nil, []*model.Resource{o.cluster.Resources[0]}
+		{"it is about to be fenced", func(o *Outlook, gamma *model.Node) {
+			gamma.Unclean, o.State.Fencing, gamma.Running = true, nil, []*model.Resource{o.Cluster.Resources[0]}
 		}, levelWait, "", []string{"gamma does not answer since", "fences gamma first", "starts elsewhere what ran there: web", "Nothing now"}},
-		{"fencing fails", func(o *outlook, gamma *model.Node) {
-			gamma.Unclean, o.state.Fencing[0].OK, o.state.Fencing[0].Index, o.state.Fencing[0].Detail = true, false, 1, "no answer"
+		{"fencing fails", func(o *Outlook, gamma *model.Node) {
+			gamma.Unclean, o.State.Fencing[0].OK, o.State.Fencing[0].Index, o.State.Fencing[0].Detail = true, false, 1, "no answer"
 		}, levelAct, "clearstate", []string{"has FAILED at", "no answer", "tries again", "power switch", "crm node clearstate gamma"}},
-		{"nothing can fence it", func(o *outlook, gamma *model.Node) {
-			gamma.Unclean, o.state.Fencing = true, nil
-			o.local.Deferred = []api.Deferral{{Operation: "stonith", Node: "gamma", Reason: "no-fencer", Text: "no device"}}
+		{"nothing can fence it", func(o *Outlook, gamma *model.Node) {
+			gamma.Unclean, o.State.Fencing = true, nil
+			o.Local.Deferred = []api.Deferral{{Operation: "stonith", Node: "gamma", Reason: "no-fencer", Text: "no device"}}
 		}, levelAct, "clearstate", []string{"cannot fence gamma: no device", "crm node clearstate gamma"}},
-		{"without quorum", func(o *outlook, gamma *model.Node) {
-			gamma.Unclean, o.quorate, o.state.Fencing = true, false, nil
-			o.local.Waits = "1 of 3; when you have seen for yourself that what is away is off, for good: crm cluster recover beta gamma"
+		{"without quorum", func(o *Outlook, gamma *model.Node) {
+			gamma.Unclean, o.Quorate, o.State.Fencing = true, false, nil
+			o.Local.Waits = "1 of 3; when you have seen for yourself that what is away is off, for good: crm cluster recover beta gamma"
 		}, levelAct, "", []string{"cannot fence gamma", "Bring the nodes back"}},
 	} {
 		o := lostNode()
-		row.change(o, o.cluster.Nodes[2])
-		list := o.notices()
+		row.change(o, o.Cluster.Nodes[2])
+		list := o.Notices()
 		at := slices.IndexFunc(list, func(n notice) bool { return n.Node == "gamma" })
 		if at < 0 {
 			t.Errorf("%s: nothing is said of gamma: %+v", row.name, list)
@@ -82,12 +81,12 @@ func TestNotices(t *testing.T) {
 func TestNotices_Failures(t *testing.T) {
 	t.Parallel()
 	o := lostNode()
-	c := o.cluster
+	c := o.Cluster
 	for _, r := range c.Resources[:2] {
 		c.FailedOps = append(c.FailedOps, model.FailedOp{Node: c.Nodes[0], Resource: r, Op: &cib.HistoryOp{Operation: "start", RC: 5, ExitReason: "no program"}},
 			model.FailedOp{Node: c.Nodes[1], Resource: r, Op: &cib.HistoryOp{Operation: "start", RC: 5, ExitReason: "no program"}})
 	}
-	list := o.notices()
+	list := o.Notices()
 	if n := list[0]; n.Level != levelAct || !strings.Contains(n.What, "start of web failed on alpha, beta: not installed (no program)") || !strings.Contains(n.Does, "NOWHERE") || !strings.Contains(n.Do, "crm resource cleanup web") {
 		t.Errorf("first of all %+v, want the service that does not run", n)
 	}
@@ -96,42 +95,15 @@ func TestNotices_Failures(t *testing.T) {
 	}
 }
 
-// TestTop shows a failover in terminals of several widths: no line is longer, and the counts are those of the page.
-func TestTop(t *testing.T) {
-	t.Parallel()
-	for _, width := range []int{40, 80, 200} {
-		o := lostNode()
-		for range 12 {
-			o.cluster.Resources = append(o.cluster.Resources, &model.Resource{ID: "service-with-a-name", Kind: cib.Primitive, Managed: true, Failed: true, Active: o.cluster.Nodes[:1]})
-		}
-		var out bytes.Buffer
-		(&Shell{out: &out}).printTop(o, "alpha", width)
-		for line := range strings.Lines(out.String()) {
-			if n := len([]rune(strings.TrimSuffix(line, "\n"))); n > width {
-				t.Errorf("width %d: %d characters: %s", width, n, line)
-			}
-		}
-		text := strings.Join(strings.Fields(out.String()), " ")
-		for _, want := range []string{"2 of 3 nodes online, 14 of 15 services running.", "LOOK gamma is down since", "The cluster: What ran there runs now: db on beta.", "You: Find out why gamma failed"} {
-			if !strings.Contains(text, want) {
-				t.Errorf("width %d: %q is missing in\n%s", width, want, out.String())
-			}
-		}
-		if strings.Contains(out.String(), "name\n") {
-			t.Errorf("width %d: a name is parted from what is said of it:\n%s", width, out.String())
-		}
-	}
-}
-
 // A service that no node may run is down as much as one that failed.
 func TestNotices_Homeless(t *testing.T) {
 	t.Parallel()
 	o := lostNode()
-	if n := o.notices()[0]; n.Level != levelAct || n.Resource != "web" || !strings.Contains(n.Do, "crm explain web") {
+	if n := o.Notices()[0]; n.Level != levelAct || n.Resource != "web" || !strings.Contains(n.Do, "crm explain web") {
 		t.Errorf("first of all %+v, want the service that does not run", n)
 	}
-	o.cluster.Resources[0].TargetRole = "Stopped"
-	if list := o.homeless(); list != nil {
+	o.Cluster.Resources[0].TargetRole = "Stopped"
+	if list := o.Homeless(); list != nil {
 		t.Errorf("of a service that was stopped: %+v", list)
 	}
 }

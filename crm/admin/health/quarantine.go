@@ -1,4 +1,4 @@
-package shell
+package health
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package shell
+package health
 
 import (
 	"slices"
@@ -54,8 +54,8 @@ func TestLinkTroubles(t *testing.T) {
 		{"a node that has one of the links", single, ""},
 		{"degraded", degraded, "Link lan between a and c is degraded: 40 % loss, latency 3ms"},
 	} {
-		if got := strings.Join(linkTroubles(c.l), "\n"); got != c.want {
-			t.Errorf("%s: linkTroubles() = %q, want %q", c.name, got, c.want)
+		if got := strings.Join(LinkTroubles(c.l), "\n"); got != c.want {
+			t.Errorf("%s: LinkTroubles() = %q, want %q", c.name, got, c.want)
 		}
 	}
 }

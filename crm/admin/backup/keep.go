@@ -1,4 +1,4 @@
-package shell
+package backup
 
 import (
 	"os"
@@ -10,12 +10,12 @@ import (
 // dropOld removes the backups of a cluster but for the one that was just made, the newest, and, for each resource that has data to back up, the
 // newest that have its data: backups without them must not push out those with them.
 func dropOld(dir, made string, keep int, resources []string) error {
-	list, err := backupsIn(dir)
+	list, err := InFolder(dir)
 	if err != nil {
 		return err
 	}
 	cluster := made[:strings.LastIndexByte(made, '-')]
-	list = slices.DeleteFunc(list, func(b backupFile) bool { return b.Cluster != cluster })
+	list = slices.DeleteFunc(list, func(b File) bool { return b.Cluster != cluster })
 	newer := map[string]int{} // backups with the data of a resource
 	for i, b := range slices.Backward(list) {
 		needed := i >= len(list)-keep || filepath.Base(b.File) == made

@@ -1,4 +1,4 @@
-package shell
+package backup
 
 import (
 	"bytes"
@@ -11,15 +11,17 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/crm/admin"
 )
 
-// fetchFunc hands a file of a backup to who reads it to its end.
-type fetchFunc func(name string, read func(io.Reader) error) error
+// Source hands a file of a backup to who reads it to its end.
+type Source func(name string, read func(io.Reader) error) error
 
 func fromFolder(name string, read func(io.Reader) error) error {
 	f, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return failf("bad-backup", "%s is missing", name)
+		return admin.Failf("bad-backup", "%s is missing", name)
 	}
 	if err != nil {
 		return err
@@ -28,13 +30,13 @@ func fromFolder(name string, read func(io.Reader) error) error {
 	return read(f)
 }
 
-// source returns where the files of a backup come from. The program that fetches is not the one that stores: called with a name
+// SourceOf returns where the files of a backup come from. The program that fetches is not the one that stores: called with a name
 // and no input, that one would replace the backup by nothing.
-func (o *backupOptions) source(ctx context.Context) fetchFunc {
-	if o.fetch == "" {
+func SourceOf(ctx context.Context, fetch string) Source {
+	if fetch == "" {
 		return fromFolder
 	}
-	return func(name string, read func(io.Reader) error) error { return readProgram(ctx, read, o.fetch, name) }
+	return func(name string, read func(io.Reader) error) error { return readProgram(ctx, read, fetch, name) }
 }
 
 // readProgram hands over what a program prints. If the program fails by itself, that is the cause of whatever read finds wrong.
@@ -47,13 +49,13 @@ func readProgram(ctx context.Context, read func(io.Reader) error, program string
 		err = cmd.Start()
 	}
 	if err != nil {
-		return failf("program-failed", "run %s: %w", program, err)
+		return admin.Failf("program-failed", "run %s: %w", program, err)
 	}
 	wrong := read(out)
 	unread, _ := out.Read(make([]byte, 1))
 	out.Close()
 	if err := cmd.Wait(); err != nil && (wrong == nil || unread == 0) {
-		return failf("program-failed", "%s: %w: %s", strings.Join(cmd.Args, " "), err, endOf(said.Bytes()))
+		return admin.Failf("program-failed", "%s: %w: %s", strings.Join(cmd.Args, " "), err, endOf(said.Bytes()))
 	}
 	return wrong
 }
@@ -65,24 +67,24 @@ func pipeBackup(ctx context.Context, program, name string, data io.Reader) error
 	cmd := exec.CommandContext(ctx, program, name)
 	cmd.Stdin = data
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return failf("program-failed", "%s did not take the backup: %w: %s", program, err, endOf(out))
+		return admin.Failf("program-failed", "%s did not take the backup: %w: %s", program, err, endOf(out))
 	}
 	return nil
 }
 
-// all reads a file that is not of data, and so fits into memory.
-func (from fetchFunc) all(name string) (data []byte, err error) {
+// All reads a file that is not of data, and so fits into memory.
+func (from Source) All(name string) (data []byte, err error) {
 	err = from(name, func(r io.Reader) (err error) {
-		data, err = io.ReadAll(io.LimitReader(r, maxInput))
+		data, err = io.ReadAll(io.LimitReader(r, maxSize))
 		return err
 	})
 	return data, err
 }
 
-// backupsBehind lists the backups that a program can fetch: without an argument it prints a name a line, and perhaps the bytes behind it.
-func backupsBehind(ctx context.Context, program string) ([]backupFile, error) {
-	text, err := fetchFunc(func(_ string, read func(io.Reader) error) error { return readProgram(ctx, read, program) }).all("")
-	list, names := []backupFile{}, []string{}
+// BehindProgram lists the backups that a program can fetch: without an argument it prints a name a line, and perhaps the bytes behind it.
+func BehindProgram(ctx context.Context, program string) ([]File, error) {
+	text, err := Source(func(_ string, read func(io.Reader) error) error { return readProgram(ctx, read, program) }).All("")
+	list, names := []File{}, []string{}
 	for line := range strings.Lines(string(text)) {
 		words := append(strings.Fields(line), "", "")
 		names = append(names, words[0])

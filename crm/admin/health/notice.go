@@ -1,4 +1,7 @@
-package shell
+// Package health judges a cluster: does everything run that should, and would it survive the loss of each node right
+// now? The shell, the API, the page and the metrics all show its Verdict. Each kind of notice is one function of Outlook,
+// which Notices calls. The package asks nobody and prints nothing.
+package health
 
 import (
 	"cmp"
@@ -8,25 +11,35 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )
 
-// notice is something that whoever looks at the cluster should know, for people who know neither the cluster nor this program: what is
-// wrong, what the cluster does about it, and what is left to do. The page and crm top show the same ones.
-type notice struct {
-	Level string `json:"level"` // act, wait, look
-	What  string `json:"what"`
-	Does  string `json:"does,omitempty"` // the cluster
-	Do    string `json:"do,omitempty"`   // whoever looks
+// notice is something that whoever looks at the cluster should know.
+type notice = api.Notice
 
-	Resource string `json:"resource,omitempty"` // that it is about
-	Node     string `json:"node,omitempty"`
-	Offer    string `json:"offer,omitempty"` // a way out to be offered with it: clearstate of Node
+// Outlook is what a cluster is judged by.
+type Outlook struct {
+	Cluster *model.Cluster
+	// State and Local are nil for a file.
+	State   *command.State
+	Local   *api.Local
+	Quorate bool
+}
+
+// Read makes the Outlook of a view at a time.
+func Read(v *admin.View, now time.Time) (*Outlook, error) {
+	c, err := policy.Read(v.Input(now))
+	if err != nil {
+		return nil, err
+	}
+	return &Outlook{Cluster: c, State: v.State, Local: v.Local, Quorate: v.Quorate}, nil
 }
 
 // Levels of notices, the most urgent first.
@@ -41,18 +54,10 @@ var noticeLevels = []string{levelAct, levelWait, levelLook}
 // shownNotices is how many kinds of failures are told one by one.
 const shownNotices = 8
 
-// outlook is what notices are made from.
-type outlook struct {
-	cluster *model.Cluster
-	state   *command.State // nil for a file, as the next one
-	local   *api.Local
-	quorate bool
-}
-
-// notices lists what is to be known, the most urgent first.
-func (o *outlook) notices() []notice {
+// Notices lists what is to be known, the most urgent first.
+func (o *Outlook) Notices() []notice {
 	out := o.quorum()
-	for _, n := range o.cluster.Nodes {
+	for _, n := range o.Cluster.Nodes {
 		switch {
 		case n.IsRemoteKind():
 		case n.Unclean:
@@ -62,7 +67,7 @@ func (o *outlook) notices() []notice {
 		}
 	}
 	out = append(out, o.failures()...)
-	out = append(out, o.homeless()...)
+	out = append(out, o.Homeless()...)
 	out = append(out, o.work()...)
 	out = append(out, o.settings()...)
 	slices.SortStableFunc(out, func(a, b notice) int {
@@ -71,14 +76,14 @@ func (o *outlook) notices() []notice {
 	return out
 }
 
-func (o *outlook) quorum() []notice {
-	if o.quorate || o.local == nil {
+func (o *Outlook) quorum() []notice {
+	if o.Quorate || o.Local == nil {
 		return nil
 	}
 	n := notice{Level: levelWait, What: "No quorum: this node hears too few others to decide anything with them.",
 		Does: "It starts nothing new until there is a majority again, so that nothing runs twice.", Do: "Wait a moment: it may pass by itself."}
 	// Where somebody can help, the text ends with what he may do.
-	waits, last, mayHelp := strings.Cut(o.local.Waits, "; when you have seen")
+	waits, last, mayHelp := strings.Cut(o.Local.Waits, "; when you have seen")
 	if waits != "" {
 		n.Does += " Now: " + waits
 	}
@@ -88,10 +93,10 @@ func (o *outlook) quorum() []notice {
 	return []notice{n}
 }
 
-// homeless tells of services that are meant to run and do not, where no failure or work under way says why.
-func (o *outlook) homeless() []notice {
-	c := o.cluster
-	if !o.quorate || o.state == nil || len(o.state.Pending) > 0 || slices.ContainsFunc(c.Nodes, func(n *model.Node) bool { return n.Unclean }) {
+// Homeless tells of services that are meant to run and do not, where no failure or work under way says why.
+func (o *Outlook) Homeless() []notice {
+	c := o.Cluster
+	if !o.Quorate || o.State == nil || len(o.State.Pending) > 0 || slices.ContainsFunc(c.Nodes, func(n *model.Node) bool { return n.Unclean }) {
 		return nil
 	}
 	failed := map[*model.Resource]bool{}
@@ -121,33 +126,16 @@ func (o *outlook) homeless() []notice {
 	if len(ids) == 0 {
 		return nil
 	}
-	return []notice{{Level: levelAct, What: some(ids) + " should run, but cannot start anywhere", Resource: ids[0],
+	return []notice{{Level: levelAct, What: admin.Some(ids) + " should run, but cannot start anywhere", Resource: ids[0],
 		Does: "It waits for a node that is allowed and has room, and for what has to run first.", Do: "See what stands in the way: crm explain " + ids[0]}}
 }
 
-// some names at most a few things.
-func some(list []string) string {
-	const most = 6
-	if len(list) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(list[:most-1], ", "), len(list)-most+1)
-	}
-	return strings.Join(list, ", ")
-}
-
-// clock is a time of today, or a date.
-func clock(t time.Time) string {
-	if t = t.Local(); time.Since(t) > 20*time.Hour {
-		return t.Format(time.DateTime)
-	}
-	return t.Format(time.TimeOnly)
-}
-
 // lost is what is known of how a node went; nil = nothing.
-func (o *outlook) lost(node string) *api.Lost {
-	if o.local != nil {
-		for i := range o.local.Lost {
-			if o.local.Lost[i].Node == node {
-				return &o.local.Lost[i]
+func (o *Outlook) lost(node string) *api.Lost {
+	if o.Local != nil {
+		for i := range o.Local.Lost {
+			if o.Local.Lost[i].Node == node {
+				return &o.Local.Lost[i]
 			}
 		}
 	}
@@ -155,13 +143,13 @@ func (o *outlook) lost(node string) *api.Lost {
 }
 
 // unclean tells of a node that may still run something.
-func (o *outlook) unclean(n *model.Node) notice {
+func (o *Outlook) unclean(n *model.Node) notice {
 	out := notice{Level: levelWait, What: n.Name + " does not answer", Node: n.Name}
 	if n.Online {
 		out.What = n.Name + " is there, but what runs on it is not under control"
 	}
 	if l := o.lost(n.Name); l != nil {
-		out.What += " since " + clock(l.Time)
+		out.What += " since " + admin.Clock(l.Time)
 	}
 	var left []string
 	for _, r := range n.Running {
@@ -177,25 +165,25 @@ func (o *outlook) unclean(n *model.Node) notice {
 	left = slices.Compact(left)
 	elsewhere := ""
 	if len(left) > 0 {
-		elsewhere = ": " + some(left)
+		elsewhere = ": " + admin.Some(left)
 	}
 	const vouch = "Look at %s itself, at its console or its power switch: is it really off? If not, switch it off. When it is off for certain, tell the cluster, which then starts its services at once: crm node clearstate %[1]s"
 	switch failures := o.fencingFailures(n.Name); {
 	case len(failures) > 0:
 		last := &failures[0]
 		out.Level, out.Offer = levelAct, "clearstate"
-		out.What += fmt.Sprintf(", and fencing it (to switch it off for certain) has FAILED %sat %s by %s: %s", times(len(failures)), clock(time.UnixMilli(last.Ended)), last.By, last.Detail)
+		out.What += fmt.Sprintf(", and fencing it (to switch it off for certain) has FAILED %sat %s by %s: %s", times(len(failures)), admin.Clock(time.UnixMilli(last.Ended)), last.By, last.Detail)
 		out.Does = fmt.Sprintf("It tries again and again. Until it succeeds, what may still run on %s starts nowhere else%s.", n.Name, elsewhere)
 		out.Do = fmt.Sprintf(vouch, n.Name)
-	case !o.quorate && (o.local == nil || strings.Contains(o.local.Waits, "crm cluster recover")):
+	case !o.Quorate && (o.Local == nil || strings.Contains(o.Local.Waits, "crm cluster recover")):
 		out.Level = levelAct
 		out.Does = fmt.Sprintf("Without quorum it cannot fence %s, and what may still run there starts nowhere else%s.", n.Name, elsewhere)
 		out.Do = "Bring the nodes back that are away."
 	default:
 		out.Does = fmt.Sprintf("It fences %s first (switches it off or restarts it), so that nothing runs twice; then it starts elsewhere what ran there%s.", n.Name, elsewhere)
 		out.Do = "Nothing now. Should the fencing fail, it says here what to do."
-		if o.local != nil {
-			for _, d := range o.local.Deferred {
+		if o.Local != nil {
+			for _, d := range o.Local.Deferred {
 				if d.Operation == "stonith" && d.Node == n.Name && d.Reason == "no-fencer" {
 					out.Level, out.Offer = levelAct, "clearstate"
 					out.Does = fmt.Sprintf("It cannot fence %s: %s. What may still run there starts nowhere else%s.", n.Name, d.Text, elsewhere)
@@ -207,19 +195,19 @@ func (o *outlook) unclean(n *model.Node) notice {
 	return out
 }
 
-func (o *outlook) fencingFailures(node string) []command.FencingRecord {
-	if o.state == nil {
+func (o *Outlook) fencingFailures(node string) []command.FencingRecord {
+	if o.State == nil {
 		return nil
 	}
-	return o.state.FencingFailures(node)
+	return o.State.FencingFailures(node)
 }
 
 // fenced is the newest fencing of a node that succeeded; nil = there is none.
-func (o *outlook) fenced(node string) *command.FencingRecord {
-	if o.state == nil {
+func (o *Outlook) fenced(node string) *command.FencingRecord {
+	if o.State == nil {
 		return nil
 	}
-	for _, f := range slices.Backward(o.state.Fencing) {
+	for _, f := range slices.Backward(o.State.Fencing) {
 		if f.Target == node && f.OK && f.Op != "on" {
 			return &f
 		}
@@ -228,12 +216,12 @@ func (o *outlook) fenced(node string) *command.FencingRecord {
 }
 
 // down tells of a node that runs nothing.
-func (o *outlook) down(n *model.Node) notice {
+func (o *Outlook) down(n *model.Node) notice {
 	out := notice{Level: levelLook, What: n.Name + " is down", Node: n.Name,
 		Do: fmt.Sprintf("Find out why %s failed, and start it again. The cluster takes it back by itself.", n.Name)}
 	l := o.lost(n.Name)
 	if l != nil {
-		out.What += " since " + clock(l.Time)
+		out.What += " since " + admin.Clock(l.Time)
 	}
 	switch f := o.fenced(n.Name); {
 	case l != nil && (f == nil || f.Index < l.Index):
@@ -243,9 +231,9 @@ func (o *outlook) down(n *model.Node) notice {
 		}
 	case f == nil:
 	case f.By == "":
-		out.What += fmt.Sprintf("; %s confirmed at %s that it was off", cmp.Or(f.Actor, "an administrator"), clock(time.UnixMilli(f.Ended)))
+		out.What += fmt.Sprintf("; %s confirmed at %s that it was off", cmp.Or(f.Actor, "an administrator"), admin.Clock(time.UnixMilli(f.Ended)))
 	default:
-		out.What += fmt.Sprintf("; it was fenced at %s (%s by %s)", clock(time.UnixMilli(f.Ended)), f.Op, f.By)
+		out.What += fmt.Sprintf("; it was fenced at %s (%s by %s)", admin.Clock(time.UnixMilli(f.Ended)), f.Op, f.By)
 		if f.Op == "reboot" {
 			out.Do = fmt.Sprintf("If %s does not come back by itself in some minutes, look at the machine. The cluster takes it back by itself.", n.Name)
 		}
@@ -257,7 +245,7 @@ func (o *outlook) down(n *model.Node) notice {
 }
 
 // moved says where the services of a lost node are now.
-func (o *outlook) moved(l *api.Lost) string {
+func (o *Outlook) moved(l *api.Lost) string {
 	on, nowhere := map[string][]string{}, []string(nil)
 	var nodes []string
 	for _, id := range l.Services {
@@ -283,14 +271,14 @@ func (o *outlook) moved(l *api.Lost) string {
 	}
 	var parts []string
 	for _, n := range nodes {
-		parts = append(parts, fmt.Sprintf("%s on %s", some(on[n]), n))
+		parts = append(parts, fmt.Sprintf("%s on %s", admin.Some(on[n]), n))
 	}
 	text := ""
 	if len(parts) > 0 {
 		text = "What ran there runs now: " + strings.Join(parts, "; ") + "."
 	}
 	if len(nowhere) > 0 {
-		text += fmt.Sprintf(" Not running: %s.", some(nowhere))
+		text += fmt.Sprintf(" Not running: %s.", admin.Some(nowhere))
 	}
 	return strings.TrimSpace(text)
 }
@@ -317,7 +305,7 @@ func cloneOf(r *model.Resource) *model.Resource {
 
 // promoted is the promoted instance of a clone; nil = there is none.
 func promoted(clone *model.Resource) (found *model.Resource) {
-	eachPrimitive(clone.Children, func(r *model.Resource) {
+	EachPrimitive(clone.Children, func(r *model.Resource) {
 		if r.Role == model.RolePromoted {
 			found = r
 		}
@@ -325,9 +313,10 @@ func promoted(clone *model.Resource) (found *model.Resource) {
 	return found
 }
 
-func eachPrimitive(list []*model.Resource, f func(r *model.Resource)) {
+// EachPrimitive calls f for each primitive in a list of resources.
+func EachPrimitive(list []*model.Resource, f func(r *model.Resource)) {
 	for _, r := range list {
-		eachPrimitive(r.Children, f)
+		EachPrimitive(r.Children, f)
 		if r.Kind == cib.Primitive {
 			f(r)
 		}
@@ -335,8 +324,8 @@ func eachPrimitive(list []*model.Resource, f func(r *model.Resource)) {
 }
 
 // find returns the primitive of an id, with or without the number of an instance.
-func (o *outlook) find(id string) (found *model.Resource) {
-	eachPrimitive(o.cluster.Resources, func(r *model.Resource) {
+func (o *Outlook) find(id string) (found *model.Resource) {
+	EachPrimitive(o.Cluster.Resources, func(r *model.Resource) {
 		if r.ID == id || found == nil && (r.HistoryID == id || r.ConfigID == id) {
 			found = r
 		}
@@ -352,10 +341,10 @@ type failure struct {
 	last         int64 // second
 }
 
-func (o *outlook) failures() (out []notice) {
+func (o *Outlook) failures() (out []notice) {
 	var list []*failure
-	for i := range o.cluster.FailedOps {
-		f := &o.cluster.FailedOps[i]
+	for i := range o.Cluster.FailedOps {
+		f := &o.Cluster.FailedOps[i]
 		if f.Resource == nil {
 			continue
 		}
@@ -382,17 +371,17 @@ func (o *outlook) failures() (out []notice) {
 	return out
 }
 
-func (o *outlook) failed(f *failure) notice {
+func (o *Outlook) failed(f *failure) notice {
 	id := cmp.Or(f.resource.ConfigID, f.resource.ID)
-	out := notice{Level: levelAct, Resource: f.resource.ID, What: fmt.Sprintf("%s of %s failed on %s", f.task, id, some(f.nodes)),
+	out := notice{Level: levelAct, Resource: f.resource.ID, What: fmt.Sprintf("%s of %s failed on %s", f.task, id, admin.Some(f.nodes)),
 		Do: fmt.Sprintf("Mend the cause, then have the cluster forget the failure: crm resource cleanup %s", id)}
 	if f.last > 0 {
-		out.What += " at " + clock(time.Unix(f.last, 0))
+		out.What += " at " + admin.Clock(time.Unix(f.last, 0))
 	}
 	out.What += ": " + f.reason
 	var where []string
 	stopped, blocked, failing, pending := false, false, false, ""
-	eachPrimitive(o.cluster.Resources, func(r *model.Resource) {
+	EachPrimitive(o.Cluster.Resources, func(r *model.Resource) {
 		if r.ID != f.resource.ID && (r.ConfigID == "" || r.ConfigID != f.resource.ConfigID) {
 			return
 		}
@@ -411,7 +400,7 @@ func (o *outlook) failed(f *failure) notice {
 	case failing:
 		out.Level, out.Does, out.Do = levelWait, fmt.Sprintf("It stops %s and starts it again.", id), "Wait a moment."
 	case len(where) > 0:
-		out.Level, out.Does = levelLook, fmt.Sprintf("%s runs on %s.", id, some(where))
+		out.Level, out.Does = levelLook, fmt.Sprintf("%s runs on %s.", id, admin.Some(where))
 	case stopped:
 		out.Level, out.Does = levelLook, fmt.Sprintf("Nothing: %s is to be stopped.", id)
 	default:
@@ -421,23 +410,23 @@ func (o *outlook) failed(f *failure) notice {
 }
 
 // work tells what is under way and what waits.
-func (o *outlook) work() (out []notice) {
-	if o.state != nil {
+func (o *Outlook) work() (out []notice) {
+	if o.State != nil {
 		var doing []string
-		for _, p := range o.state.Pending {
+		for _, p := range o.State.Pending {
 			if p.Task != "stonith" && p.Task != "notify" {
 				doing = append(doing, fmt.Sprintf("%s %s on %s", p.Task, p.Resource, cmp.Or(p.RunsOn, p.Node)))
 			}
 		}
 		if len(doing) > 0 {
-			out = append(out, notice{Level: levelWait, What: "The cluster is at work", Does: some(doing)})
+			out = append(out, notice{Level: levelWait, What: "The cluster is at work", Does: admin.Some(doing)})
 		}
 	}
-	if o.local == nil {
+	if o.Local == nil {
 		return out
 	}
 	var waits []api.Deferral
-	for _, d := range o.local.Deferred {
+	for _, d := range o.Local.Deferred {
 		if d.Reason != "operation" && d.Operation != "stonith" { // what is under way is told already, and so is a lost node
 			waits = append(waits, d)
 		}
@@ -449,35 +438,35 @@ func (o *outlook) work() (out []notice) {
 }
 
 // settings tells what somebody has switched off, and what is weaker than it should be.
-func (o *outlook) settings() (out []notice) {
+func (o *Outlook) settings() (out []notice) {
 	look := func(what, does, do string) {
 		out = append(out, notice{Level: levelLook, What: what, Does: does, Do: do})
 	}
-	if o.cluster.Options.Maintenance {
+	if o.Cluster.Options.Maintenance {
 		look("The cluster is in maintenance mode", "It starts, stops and watches no service.", "When the work is done: crm maintenance off")
 	}
-	if o.cluster.Options.StopAll {
+	if o.Cluster.Options.StopAll {
 		look("The property stop-all-resources is true", "It lets no service run.", "To end that: crm configure property stop-all-resources=false")
 	}
-	for _, text := range linkTroubles(o.local) {
+	for _, text := range LinkTroubles(o.Local) {
 		look(text, "", "")
 	}
-	if o.state != nil {
-		for _, p := range verify.FenceHosts(o.state.Document) {
+	if o.State != nil {
+		for _, p := range verify.FenceHosts(o.State.Document) {
 			look(fmt.Sprintf("%s: %s", p.Where, p.Text), "", p.Hint)
 		}
 	}
-	if o.local != nil {
-		for _, text := range o.local.Warnings {
+	if o.Local != nil {
+		for _, text := range o.Local.Warnings {
 			look(text, "", "")
 		}
 	}
 	return out
 }
 
-// runningServices counts the services that run for certain, and all.
-func runningServices(c *model.Cluster) (running, total int) {
-	eachPrimitive(c.Resources, func(r *model.Resource) {
+// RunningServices counts the services that run for certain, and all.
+func RunningServices(c *model.Cluster) (running, total int) {
+	EachPrimitive(c.Resources, func(r *model.Resource) {
 		total++
 		if len(sure(r)) > 0 {
 			running++
@@ -485,3 +474,6 @@ func runningServices(c *model.Cluster) (running, total int) {
 	})
 	return running, total
 }
+
+// shownDeferrals is how many of the things that wait are shown; the node knows more of them.
+const shownDeferrals = 5

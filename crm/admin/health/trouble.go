@@ -1,4 +1,4 @@
-package shell
+package health
 
 import (
 	"fmt"
@@ -9,10 +9,24 @@ import (
 
 	"github.com/quorate/quorate/crm/admin/fencecheck"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )
+
+// Troubles are the lines of a summary about links, fencing, quarantines and what waits.
+func (o *Outlook) Troubles() []string {
+	lines := LinkTroubles(o.Local)
+	if o.State != nil {
+		lines = append(lines, fencingTroubles(o.State, o.Cluster)...)
+		lines = append(lines, quarantineTroubles(o.State, o.Cluster)...)
+	}
+	if o.Local != nil {
+		lines = append(lines, editor.DescribeDeferrals(o.Local.Deferred, shownDeferrals)...)
+	}
+	return lines
+}
 
 // fencingTroubles are the lines of a summary about nodes that are being fenced, and about those that could not be: what is
 // tried, what came of it, and what an administrator can do.
@@ -39,7 +53,7 @@ func fencingTroubles(s *command.State, c *model.Cluster) (lines []string) {
 		lines = append(lines, fmt.Sprintf("The test of the fence devices has FAILED at %s: %s (crm fence test)", clock(test.Last.Local()), test.Failure))
 	}
 	if c.Options.FencingEnabled {
-		lines = append(lines, unguardedTroubles(s)...)
+		lines = append(lines, UnguardedTroubles(s)...)
 	}
 	return lines
 }
@@ -51,9 +65,9 @@ func times(n int) string {
 	return fmt.Sprintf("%d times, last ", n)
 }
 
-// linkTroubles are the lines of a summary about links between nodes that are there: this node knows its own links, and by
+// LinkTroubles are the lines of a summary about links between nodes that are there: this node knows its own links, and by
 // the matrix those between others.
-func linkTroubles(l *api.Local) (lines []string) {
+func LinkTroubles(l *api.Local) (lines []string) {
 	if l == nil {
 		return nil
 	}
@@ -121,6 +135,22 @@ func deadPairs(nodes []string, link string, talk, hears func(a, b string) bool) 
 			case !back:
 				lines = append(lines, fmt.Sprintf("Link %s works one way only: %s does not hear %s", link, a, b))
 			}
+		}
+	}
+	return lines
+}
+
+// UnguardedTroubles are the lines of a summary about nodes whose fencing relies on a watchdog that they have not reported.
+func UnguardedTroubles(st *command.State) (lines []string) {
+	devices := verify.UsableFenceDevices(st.Document, time.Now())
+	_, relied := command.WatchdogTimeout(st.Document)
+	if !relied && len(devices) == 0 || slices.ContainsFunc(devices, func(d verify.FenceDevice) bool { return !command.NeedsGuard(st, d.Agent.Type) }) {
+		return nil
+	}
+	for i := range st.Members {
+		m := &st.Members[i]
+		if n := st.Document.Config.Node(m.Name); m.Online && n != nil && !n.Witness && command.WatchdogWait(st, m.Name) == 0 && (len(devices) == 0 || !command.GuardOf(st, m.Name).Disk) {
+			lines = append(lines, fmt.Sprintf("Node %s CANNOT be fenced: if it were lost, its services would start nowhere else (crm cluster watchdog test)", m.Name))
 		}
 	}
 	return lines

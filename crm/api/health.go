@@ -1,0 +1,14 @@
+package api
+
+// Notice is something that whoever looks at the cluster should know: what is wrong, what the cluster does about it, and
+// what is left to do.
+type Notice struct {
+	Level string `json:"level"` // act: it does not get on by itself; wait: the cluster is at it; look: it has coped
+	What  string `json:"what"`
+	Does  string `json:"does,omitempty"` // what the cluster does
+	Do    string `json:"do,omitempty"`   // what a person should do
+
+	Resource string `json:"resource,omitempty"` // that it is about
+	Node     string `json:"node,omitempty"`
+	Offer    string `json:"offer,omitempty"` // a way out to be offered with it: clearstate of the node
+}
