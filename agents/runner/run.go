@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -94,6 +95,9 @@ func (r *Runner) runAsked(ctx context.Context, req agents.Request, d *started) a
 	if f, ok := class.(finder); ok {
 		var err error
 		if now.Agent, program, err = f.Find(ctx, req.Agent); err != nil {
+			if errors.Is(err, subprocess.ErrRefused) {
+				return r.withheld(req, d, subprocess.FindResult(req, err))
+			}
 			return r.unable(req, d, subprocess.FindResult(req, err))
 		}
 	}
@@ -105,7 +109,7 @@ func (r *Runner) runAsked(ctx context.Context, req agents.Request, d *started) a
 	if err != nil && d != nil && req.Operation == agents.OpStop {
 		plain, secrets = r.cfg.Secrets.possible(ctx, req.Params, req.Sealed, d.Secrets)
 	} else if err != nil {
-		return r.unable(req, d, agents.Refused(req, agents.StatusNoSecrets, agents.RCGeneric, err.Error()))
+		return r.withheld(req, d, agents.Refused(req, agents.StatusNoSecrets, agents.RCGeneric, err.Error()))
 	}
 	for name, secret := range secrets {
 		if now.Secrets == nil {
@@ -176,6 +180,15 @@ func (r *Runner) unable(req agents.Request, d *started, res agents.Result) agent
 		res.Status, res.RC, res.Reason = agents.StatusNoSecrets, agents.RCGeneric, why("not known whether it runs: ")
 	}
 	return r.refuse(req, res)
+}
+
+// withheld is unable for an agent that is installed, and that this runner does not ask: it is not trusted, or a secret is missing.
+// Somebody else may have started the service, so a probe says nothing unless the resource was seen inactive since the boot.
+func (r *Runner) withheld(req agents.Request, d *started, res agents.Result) agents.Result {
+	if d == nil && req.Probe() && !r.cfg.Started.seenInactive(req.Resource) {
+		d = &started{}
+	}
+	return r.unable(req, d, res)
 }
 
 // able reports why a request cannot be carried out on this machine; nil = it can.

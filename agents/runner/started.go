@@ -46,6 +46,8 @@ type Started struct {
 	mu      sync.Mutex // guards what follows
 	records map[string]*started
 	doubt   bool // any resource without a record may be active, too
+	// inactive names the resources that an agent has stopped or not found since the boot.
+	inactive map[string]bool
 }
 
 // started is one record, and a file in Dir.
@@ -71,7 +73,7 @@ const bootFile = ".boot"
 
 // OpenStarted opens the records of this boot, and makes the folders.
 func OpenStarted(cfg StartedConfig) (*Started, error) {
-	s := &Started{cfg: cfg, records: map[string]*started{}}
+	s := &Started{cfg: cfg, records: map[string]*started{}, inactive: map[string]bool{}}
 	for _, dir := range []string{cfg.Dir, cfg.Files} {
 		if err := privateFolder(dir); err != nil {
 			return nil, fmt.Errorf("records of what was started: %w", err)
@@ -84,7 +86,7 @@ func OpenStarted(cfg StartedConfig) (*Started, error) {
 	of, state, _ := strings.Cut(string(boot), "\n")
 	if err == nil && of == cfg.Boot {
 		s.doubt = state == "doubt"
-		err = s.load()
+		err = errors.Join(s.load(), s.loadInactive())
 	} else {
 		err = s.begin()
 	}
@@ -288,6 +290,7 @@ func (s *Started) drop(resource string) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.noteInactive(resource)
 	if s.doubt {
 		return s.write(resource, &started{Stopped: true})
 	}

@@ -158,7 +158,7 @@ func TestStarted_StopEndsWhatWasStarted(t *testing.T) {
 			if got := l.stopped(); got != tt.with {
 				t.Errorf("the stop ran with %q, want %q", got, tt.with)
 			}
-			if entries, err := os.ReadDir(l.path("run")); err != nil || len(entries) != 1 {
+			if entries, err := os.ReadDir(l.path("run")); err != nil || len(entries) != 2 { // bootFile and inactiveFile
 				t.Errorf("records after the stop: %v, %v", entries, err)
 			}
 		})
@@ -219,9 +219,20 @@ func TestStarted_Unable(t *testing.T) {
 		"agent by anybody": func(l *lab) { os.Chmod(l.path("agents/p/Address"), 0o777) },
 		"no agent":         func(l *lab) { os.Remove(l.path("agents/p/Address")) },
 	} {
+		unprobed := unknown // somebody else may have started it
+		if what == "no agent" {
+			unprobed = not
+		}
 		l := newLab(t)
 		change(l)
 		s, rc := probe(l)
+		unprobed(what+", never seen", s, rc)
+
+		l = newLab(t)
+		l.want(what+": first probe", l.ask("monitor", addr("10.1")), 7)
+		change(l)
+		l.restart()
+		s, rc = probe(l)
 		not(what, s, rc)
 		if res := l.ask("start", addr("10.1")); res.Status == agents.StatusDone {
 			t.Errorf("%s: start: %s", what, res.Describe())
@@ -247,7 +258,7 @@ func TestStarted_Unable(t *testing.T) {
 		l.boot = "2"
 		l.restart()
 		s, rc = probe(l)
-		not(what+", after a boot", s, rc)
+		unprobed(what+", after a boot", s, rc)
 	}
 }
 

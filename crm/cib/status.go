@@ -39,6 +39,10 @@ type ResourceHistory struct {
 	ShutdownLock          string // shutdown-lock: second since when, "" = none
 	Operations            []HistoryOp
 	Extra                 []Attr
+
+	// Claimed says that the resource may be active on the node although the node has not reported so. Only the document of a
+	// decision has it (docs/policy/state.md 14).
+	Claimed bool `cbor:",omitempty" json:",omitempty" level:"4"`
 }
 
 // HistoryOp is one lrm_rsc_op: the recorded result (or start) of an operation.

@@ -79,6 +79,9 @@ func (n *Node) Propose(now membership.Instant, wall time.Time, e *command.Entry)
 	if err := n.con.state.CheckLinks(e); err != nil {
 		return replica.RequestID{}, err
 	}
+	if err := n.con.state.CheckRemoval(e); err != nil {
+		return replica.RequestID{}, err
+	}
 	if err := n.con.state.CheckNetwork(e, n.votes.names()); err != nil {
 		return replica.RequestID{}, err
 	}

@@ -2,10 +2,8 @@ package node
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -37,7 +35,7 @@ func (n *Node) lookForUnknown() {
 	if len(n.found.list) == 0 {
 		return
 	}
-	configured := configuredIn(&s.Document.Config)
+	configured := command.ConfiguredIn(&s.Document.Config)
 	n.found.list = slices.DeleteFunc(n.found.list, func(f Found) bool {
 		if configured(f.Resource) || slices.ContainsFunc(s.Pending, func(p command.Pending) bool { return p.Node == n.cfg.Name && p.Resource == f.Resource }) {
 			return false // it may be removed before it was probed
@@ -51,21 +49,4 @@ func (n *Node) lookForUnknown() {
 // inHistory reports whether the cluster knows what became of a resource on a node.
 func inHistory(s *command.State, node, resource string) bool {
 	return s.Document.Status.Node(node).Resource(resource) != nil
-}
-
-// configuredIn returns the test whether a resource, by its name in the history, comes from the configuration.
-func configuredIn(c *cib.Configuration) func(resource string) bool {
-	names := map[string]bool{}
-	var bundles []string
-	cib.EachResource(c, func(r, _ *cib.Resource) {
-		names[r.ID] = true
-		if r.Kind == cib.Bundle {
-			bundles = append(bundles, r.ID+"-")
-		}
-	})
-	return func(resource string) bool {
-		base, _, _ := strings.Cut(resource, ":")
-		// A bundle has resources of its own for containers and addresses, which are named after it.
-		return names[base] || slices.ContainsFunc(bundles, func(prefix string) bool { return strings.HasPrefix(base, prefix) })
-	}
 }

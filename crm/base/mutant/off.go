@@ -15,4 +15,7 @@ const (
 	WipedVotes   = false // wiped-votes: a node whose disk is empty or old votes as if nothing had happened
 	TimeoutIsOff = false // timeout-is-off: a fencing that timed out counts as done
 	LostVotes    = false // lost-votes: the vote is not saved
+
+	LeaveClearsClaims = false // leave-clears-claims: what a node leaves running counts as stopped
+	NoStartCheck      = false // no-start-check: a dispatch is applied whatever the claims say
 )

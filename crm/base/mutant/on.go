@@ -9,6 +9,7 @@ var Name = os.Getenv("QUORATE_MUTANT")
 
 // The faults; off.go says what they are.
 var NoSync, LeaseReads, EarlyStart, OldTerm, Replay, WipedVotes, TimeoutIsOff, LostVotes bool
+var LeaveClearsClaims, NoStartCheck bool
 
 func init() { Set(true) }
 
@@ -17,6 +18,7 @@ func Set(on bool) {
 	for fault, v := range map[string]*bool{
 		"no-fsync": &NoSync, "lease-reads": &LeaseReads, "early-start": &EarlyStart, "old-term": &OldTerm,
 		"replay": &Replay, "wiped-votes": &WipedVotes, "timeout-is-off": &TimeoutIsOff, "lost-votes": &LostVotes,
+		"leave-clears-claims": &LeaveClearsClaims, "no-start-check": &NoStartCheck,
 	} {
 		*v = on && fault == Name
 	}

@@ -146,6 +146,8 @@ func (d *decoder) history() {
 			h.Container = d.str(a)
 		case "shutdown-lock":
 			h.ShutdownLock = d.str(a)
+		case "quorate-claimed":
+			h.Claimed = cib.IsTrue(d.str(a))
 		default:
 			d.extra(&h.Extra, a)
 		}

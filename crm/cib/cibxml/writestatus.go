@@ -63,6 +63,9 @@ func (w *writer) nodeState(n *cib.NodeState) {
 			w.opt("type", h.Type)
 			w.opt("container", h.Container)
 			w.opt("shutdown-lock", h.ShutdownLock)
+			if h.Claimed {
+				w.opt("quorate-claimed", "true")
+			}
 			w.attrs(h.Extra)
 			for j := range h.Operations {
 				w.historyOp(&h.Operations[j])

@@ -107,6 +107,8 @@ type Leader struct {
 	limits       limits        // of the configuration of revision limitsOf
 	limitsOf     uint64
 	deferrals    int
+	unfenced     map[string]bool // names the resources that do not require fencing, by the present decision
+	alarmed      string          // is the last refusal of a start for which an alarm was raised
 
 	asked     *Question     // without an answer; nil = none
 	question  *Question     // the same, until it is taken
@@ -598,6 +600,7 @@ func (l *Leader) replace(q *Question, a *Answer, number uint64, finished []comma
 	}
 	l.transition = number
 	l.graph, l.progress, l.reasons = a.Decision.Graph, a.progress, a.reasons
+	l.unfenced = a.unfenced
 	l.inFlight, l.fresh, l.relations = map[command.ActionID]int{}, true, relations{}
 	l.recheckAt = time.Time{}
 	if at := a.Decision.Graph.RecheckBy; at != 0 {

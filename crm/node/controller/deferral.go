@@ -19,6 +19,7 @@ const (
 	WaitsForRoom      = "limit"         // as much is under way as may be at a time
 	WaitsForCalm      = "pause"         // it failed several times in a row, and is tried again later
 	WaitsForMembers   = "members"       // for members that were not seen yet: in a new cluster, or since the leader was started
+	WaitsForClaim     = "claim"         // the resource may still be active, or promoted, on another node
 )
 
 // Deferral is something that the cluster wants and does not begin yet.

@@ -47,9 +47,10 @@ type Member struct {
 	soloNumber int
 	soloRuns   map[command.ActionID]command.Pending
 	fences     map[command.ActionID]command.Pending // that this node decided on by itself, without a result
-	quiet      bool                                 // alone, and nothing ran or was left to stop when it last looked
-	asked      *Question                            // of the node alone, without an answer; nil = none
-	question   *Question                            // the same, until it is taken
+	arrivals   arrivals
+	quiet      bool      // alone, and nothing ran or was left to stop when it last looked
+	asked      *Question // of the node alone, without an answer; nil = none
+	question   *Question // the same, until it is taken
 
 	do     []command.Pending
 	newest command.ActionID
@@ -267,6 +268,10 @@ func (m *Member) Finished(id command.ActionID, r command.Result) {
 			m.soloNext = m.soloLast + soloSoon
 		}
 		r.Local = &p
+		if m.repeatsProbe(&r) {
+			m.dropped = true
+			return
+		}
 	}
 	if p, own := m.fences[id]; own {
 		delete(m.fences, id)
@@ -473,7 +478,7 @@ func (m *Member) Tick(now time.Duration, wall time.Time, free bool) {
 	}
 	m.soloLast, m.soloNext, m.quiet = now, now+soloInterval, false
 	m.calls = max(m.calls, m.newestCall())
-	m.asked = &Question{State: m.onlyOwn(m.withOutbox()), Now: wall}
+	m.asked = &Question{State: m.arrivals.forget(m.onlyOwn(m.withOutbox()), m.cfg.Node, now), Now: wall}
 	m.question = m.asked
 }
 
@@ -506,6 +511,7 @@ func (m *Member) Decided(a *Answer, wall time.Time) {
 	}
 	m.asked = nil
 	if m.alone && a.Err == nil {
+		m.arrivals.decided(a.Decision.Cluster, m.cfg.Node)
 		m.stopOwn(a, wall)
 	}
 }
@@ -576,6 +582,7 @@ func (m *Member) onlyOwn(s *command.State) *command.State {
 	}
 	n := *s
 	n.Pending = slices.DeleteFunc(slices.Clone(s.Pending), func(p command.Pending) bool { return p.Node != m.cfg.Node })
+	n.Claims = slices.DeleteFunc(slices.Clone(s.Claims), func(c *command.Claim) bool { return c.Node != m.cfg.Node })
 	ed := cib.NewEditor(s.Document)
 	for i := range s.Document.Status.Nodes {
 		st := &s.Document.Status.Nodes[i]
@@ -636,7 +643,7 @@ func (m *Member) withOutbox() *command.State {
 		// The cluster does not know this process yet. For itself its results count all the same. Nor does the process
 		// know what an earlier one was given last: the log may hold starts of which it cannot tell that they were
 		// committed. So the history of this node counts for nothing, and everything is probed.
-		s, doc := *state, *state.Document
+		s, doc := *state.WithNewProcess(m.cfg.Node, booted), *state.Document
 		s.Members = slices.Clone(s.Members)
 		s.Member(m.cfg.Node).Incarnation = m.cfg.Incarnation
 		doc.Status.Nodes = slices.Clone(doc.Status.Nodes)

@@ -30,7 +30,8 @@ type Answer struct {
 	Changes  []string // what the decision changes, in words
 
 	progress *transition.Progress
-	reasons  map[int]string // of actions, by number
+	reasons  map[int]string  // of actions, by number
+	unfenced map[string]bool // see unfencedResources
 }
 
 // Answer asks the policy, or decide in its place when that is not nil. A panic there must not follow leadership from
@@ -60,6 +61,7 @@ func (q *Question) answer(a *Answer, decide func(policy.Input) (*policy.Decision
 	}
 	a.Decision.Graph = unfence(q.State, a.Decision.Graph)
 	a.progress = transition.NewProgress(a.Decision.Graph)
+	a.unfenced = unfencedResources(a.Decision.Cluster)
 	a.reasons = map[int]string{}
 	for _, x := range a.Decision.Cluster.Actions {
 		if x.InGraph && x.Reason != "" {

@@ -20,9 +20,11 @@ type walker struct {
 	deferred  []Deferral
 	handing   map[string]int // actions of dispatch by node
 	unheard   map[string][]hearsay
-	sending   []command.Pending // see stillSending
-	resources map[string]bool   // of which an action is under way; see samePending
-	all       bool              // what has the highest priority begins at any time, the rest only when no newer decision is due
+	sending   []command.Pending   // see stillSending
+	resources map[string]bool     // of which an action is under way; see samePending
+	check     *command.StartCheck // has admitted the actions of dispatch; nil = none was checked yet
+	refused   *command.ClaimError // is the last refusal by check that calls for an alarm if it lasts
+	all       bool                // what has the highest priority begins at any time, the rest only when no newer decision is due
 }
 
 // walk starts every action of the present transition that may start now.
@@ -46,6 +48,7 @@ func (l *Leader) walk(wall time.Time) {
 		w.pass(l.progress, l.transition, l.inFlight, nil)
 		l.setDeferred(w.deferred)
 	}
+	w.alarmRefusal()
 	l.releaseLeft(wall)
 	d := &w.dispatch
 	if len(d.Actions)+len(d.Internal) == 0 {
@@ -193,7 +196,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		if at := l.storms.until(a, l.now); at != 0 {
 			return w.deferUntil(a, at, WaitsForCalm, "it has failed again and again on "+a.Node, "the pause until the next attempt is over; \"crm resource cleanup\" ends it now")
 		}
-		if w.limited(a, &pending) {
+		if w.limited(a, &pending) || w.claimed(a, &pending) {
 			return transition.Deferred
 		}
 		if probe(a) {

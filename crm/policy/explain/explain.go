@@ -57,7 +57,7 @@ var kindNames = [...]string{
 	model.OriginDiscovery: "resource discovery", model.OriginShutdownLock: "shutdown lock", model.OriginTargetRole: "target-role",
 	model.OriginPromotion: "promotion", model.OriginUnmanaged: "unmanaged", model.OriginInstance: "instance limit",
 	model.OriginContainer: "container", model.OriginMultiActive: "active more than once", model.OriginRemoved: "removed",
-	model.OriginUtilization: "utilization", model.OriginRole: "promoted role",
+	model.OriginUtilization: "utilization", model.OriginRole: "promoted role", model.OriginClaim: "may run elsewhere",
 }
 
 func kindName(k model.OriginKind) string {

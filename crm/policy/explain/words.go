@@ -26,6 +26,8 @@ func words(c *model.Cluster, r *model.Resource, n *model.Node, o model.Origin) s
 	case model.OriginFailures:
 		count, _ := values.FailCount(c, r, n, values.Failures{Effective: true, Launched: true})
 		return fmt.Sprintf("failed there %s (fail-count %s, migration-threshold %d)", times(count), count32(count), r.MigrationThreshold)
+	case model.OriginClaim:
+		return fmt.Sprintf("it may still run on %s (%s)", o.ID, o.Text)
 	case model.OriginFailedOperation:
 		return fmt.Sprintf("an operation failed there: %s (%s)", o.Text, o.ID)
 	case model.OriginColocation:

@@ -489,7 +489,8 @@ const (
 	OriginMultiActive
 	OriginRemoved
 	OriginUtilization
-	OriginRole // speaks for or against the promoted role there; the other kinds are about the place
+	OriginRole  // speaks for or against the promoted role there; the other kinds are about the place
+	OriginClaim // the resource may be active on the node that ID names
 )
 
 // Top returns the outermost ancestor, not going through a bundle; includeBundle goes through it.

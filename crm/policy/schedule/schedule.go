@@ -57,6 +57,7 @@ func Run(c *model.Cluster) {
 	s := &scheduler{c: c}
 	s.checkDeferred()
 	s.probes()
+	s.probeClaimed()
 	s.clearRemoved()
 	for _, r := range c.Resources {
 		s.create(r)

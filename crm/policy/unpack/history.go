@@ -361,6 +361,9 @@ func (x *entries) finish() {
 		u.known(r, n)
 	}
 	active := r.Role > model.RoleStopped
+	if active {
+		x.claimedOffline()
+	}
 	if active && r.Managed && !n.Online && !n.Maintenance {
 		x.activeOffline()
 	}

@@ -64,11 +64,14 @@ func (u *unpacker) status() {
 			if n := u.nodeOf(&st.Nodes[i]); n != nil && (c.Options.FencingEnabled || u.ready(n)) {
 				work[i] = n
 				u.nodeHistory(n, &st.Nodes[i])
+			} else if n != nil {
+				u.claimedHistory(n, &st.Nodes[i])
 			}
 		}
 	}
 
 	u.settleUnasked()
+	u.holdSuccessors()
 	for _, d := range u.stopContainers {
 		if n := d.container.Current(); n != nil {
 			action.Stop(c, d.container, n, false)

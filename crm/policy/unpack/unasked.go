@@ -1,9 +1,11 @@
 package unpack
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy/action"
 	"github.com/quorate/quorate/crm/policy/model"
 )
 
@@ -22,24 +24,50 @@ func (x *entries) unasked(e *cib.HistoryOp) {
 	x.u.unaskedProbes = append(x.u.unaskedProbes, unaskedProbe{x.r, e, x.n})
 }
 
-// settleUnasked keeps what may be active on a node that could not be asked from being started elsewhere. What is known to be active
-// goes on. Instances of a clone do not mind each other, but none is promoted while another may be.
+// settleUnasked keeps what may be active on a node that could not be asked from being started elsewhere. If that node has gone offline
+// since and a service stays down for it, only fencing can settle the question.
 func (u *unpacker) settleUnasked() {
 	for _, p := range u.unaskedProbes {
-		origin := (&entries{}).origin(p.e)
-		origin.Text = p.n.Name + ": " + origin.Text
-		cl := anonymousClone(p.r)
-		switch {
-		case cl == nil && len(p.r.Active) == 0:
-			u.score(unit(p.r), nil, model.MinInfinity, origin)
-		case cl != nil && cl.Clone.Promotable && !slices.ContainsFunc(cl.Children, promoted):
-			for _, instance := range cl.Children {
-				if instance.Next == model.RoleUnknown || instance.Next > model.RoleUnpromoted {
-					instance.Next = model.RoleUnpromoted
-				}
-			}
+		down := u.holdBack(p.r, model.Origin{Kind: model.OriginClaim, ID: p.n.Name, Text: p.e.ExitReason})
+		if down && !p.n.Online && !p.n.Maintenance && p.r.Managed && u.target[p.r] != model.RoleStopped && u.c.Options.FencingEnabled {
+			action.Fence(u.c, p.n, p.r.ID+" may be active there", false)
 		}
 	}
+}
+
+// holdBack keeps a resource that may be active on another node from getting a new place, and reports whether that leaves the service
+// down. The resource continues where it runs and may be restarted there. Instances of a clone do not mind each other, but none is
+// promoted while another may be.
+func (u *unpacker) holdBack(r *model.Resource, why model.Origin) (down bool) {
+	clone := anonymousClone(r)
+	if clone == nil {
+		down = len(r.Active) == 0
+		for _, n := range u.c.Nodes {
+			if !r.ActiveOn(n) && (len(r.Active) > 0 || !ranOn(r, n)) {
+				u.score(unit(r), n, model.MinInfinity, why)
+			} else if n.Online {
+				down = false
+			}
+		}
+		return down
+	}
+	if !clone.Clone.Promotable {
+		return false
+	}
+	for _, instance := range clone.Children {
+		if !promoted(instance) && (instance.Next == model.RoleUnknown || instance.Next > model.RoleUnpromoted) {
+			instance.Next = model.RoleUnpromoted
+		}
+	}
+	return !slices.ContainsFunc(clone.Children, promoted)
+}
+
+// ranOn reports whether the cluster has started or stopped a resource on a node since that node joined.
+func ranOn(r *model.Resource, n *model.Node) bool {
+	h := n.State.Resource(cmp.Or(r.HistoryID, r.ID))
+	return h != nil && slices.ContainsFunc(h.Operations, func(e cib.HistoryOp) bool {
+		return e.Operation == "start" || e.Operation == "stop" || e.Operation == "migrate_from"
+	})
 }
 
 func promoted(r *model.Resource) bool {

@@ -31,6 +31,9 @@ type Outcome struct {
 	Dispatched []Pending
 	Finished   []Finished // pending actions that the entry ended, in order
 	Failed     []Failure  // operations that the entry recorded as failed, in order
+
+	// claimsCopied says that the new state has a list of claims of its own, which the entry may change in place.
+	claimsCopied bool
 }
 
 // Failure is an operation that failed. Of a node that is fenced for it no history is left to tell of it.
@@ -155,7 +158,7 @@ func (n *State) auditHead(e *Entry) error {
 	return nil
 }
 
-func (n *State) raiseFeature(level uint32) error {
+func (n *State) raiseFeature(level uint32, out *Outcome) error {
 	if level <= n.Feature {
 		return fmt.Errorf("feature level is %d already", n.Feature)
 	}
@@ -167,7 +170,11 @@ func (n *State) raiseFeature(level uint32) error {
 	if n.Feature < Level2 && level >= Level2 {
 		n.secretsForAll()
 	}
+	before := n.Feature
 	n.Feature = level
+	if before < Level4 && level >= Level4 {
+		n.deriveClaims(out)
+	}
 	return nil
 }
 

@@ -278,7 +278,9 @@ func TestApply_DispatchAfterOwnStop(t *testing.T) {
 		return &Entry{Kind: KindDispatch, Dispatch: &Dispatch{Term: 1, Transition: 1, BaseIndex: base, Actions: []Pending{start(1, node)}}}
 	}
 	c.refused(give(base, "beta"), "has stopped something by itself")
-	c.must(give(base, "alpha"))
+	other := give(base, "alpha")
+	other.Dispatch.Actions[0] = start(2, "alpha")
+	c.must(other)
 	c.must(give(c.s.Index, "beta"))
 }
 

@@ -44,6 +44,8 @@ const (
 	KindAuthority    Kind = 51 // the cluster has a new certificate authority
 	KindAdminEpoch   Kind = 70
 	KindMemberRename Kind = 80
+
+	KindConfirmStopped Kind = 81 // an administrator confirms that a resource does not run on a node
 )
 
 // Entry is one log entry. Exactly the body of its kind is set.
@@ -88,6 +90,8 @@ type Entry struct {
 	Authority    *Authority        `cbor:"61,keyasint,omitempty" level:"2"`
 	AdminEpoch   int64             `cbor:"80,keyasint,omitempty" level:"2"`
 	MemberRename *MemberRename     `cbor:"90,keyasint,omitempty" level:"2"`
+
+	ConfirmStopped *ConfirmStopped `cbor:"70,keyasint,omitempty" level:"4"`
 }
 
 // Bootstrap makes the cluster: its identity, its CA and its first member.
@@ -333,6 +337,9 @@ func DecodeShown(data []byte) (*State, error) {
 	}
 	if s.Document == nil {
 		return nil, errors.New("decode cluster state: no document in it")
+	}
+	if slices.Contains(s.Claims, nil) {
+		return nil, errors.New("decode cluster state: a claim is empty")
 	}
 	if slices.Contains(s.Changes, nil) {
 		return nil, errors.New("decode cluster state: a change record is empty")

@@ -168,6 +168,7 @@ func (n *State) down(name string, timeMS int64, out *Outcome) {
 	i := ed.Node(name, id)
 	n.sent(ed, i, "")
 	ed.Forget(i)
+	n.dropClaimsOf(name)
 	n.dropAttributes(name)
 	st := ed.State(i)
 	st.InCCM, st.CRMD, st.Join, st.Expected = "0", "0", "down", "down"

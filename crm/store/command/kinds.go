@@ -142,7 +142,7 @@ var Kinds = []KindInfo{
 			data["names"] = names
 		}},
 	{Kind: KindFeature, Level: Level1, Name: "feature", Verb: acl.ClusterFeature,
-		apply: func(n *State, e *Entry, _ *Outcome) error { return n.raiseFeature(e.Feature) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.raiseFeature(e.Feature, out) },
 		audit: func(e *Entry, data map[string]any) { data["level"] = e.Feature }},
 	{Kind: KindAuditHead, Level: Level1, Name: "audit-head",
 		body:  func(e *Entry) bool { return e.AuditHead != nil && e.Origin != "" },
@@ -225,6 +225,13 @@ var Kinds = []KindInfo{
 		body:  func(e *Entry) bool { return e.MemberRename != nil },
 		apply: func(n *State, e *Entry, out *Outcome) error { return n.memberRename(e.MemberRename, out) },
 		audit: func(e *Entry, data map[string]any) { data["name"], data["to"] = e.MemberRename.Name, e.MemberRename.To }},
+	{Kind: KindConfirmStopped, Level: Level4, Name: "confirm-stopped", Verb: acl.FenceConfirm, Overtakes: true,
+		needs: func(_ *State, e *Entry) []acl.Need { return on(acl.FenceConfirm, "node:"+e.ConfirmStopped.Node) },
+		body:  func(e *Entry) bool { return e.ConfirmStopped != nil },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.confirmStopped(e.ConfirmStopped, out) },
+		audit: func(e *Entry, data map[string]any) {
+			data["resource"], data["name"] = e.ConfirmStopped.Resource, e.ConfirmStopped.Node
+		}},
 }
 
 var kindIndex = func() (index [256]uint8) {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 )
@@ -171,6 +172,10 @@ func (n *State) memberRemove(name string, out *Outcome) error {
 	if !m.Online && (n.hasActive(name, true) || slices.ContainsFunc(n.Pending, func(p Pending) bool { return p.Node == name })) {
 		return fmt.Errorf("node %s was lost while it ran resources, and is not known to be off: have it fenced (crm node fence %s), or make sure that it is off and vouch for it (crm node clearstate %s)", name, name, name)
 	}
+	if err := n.checkUnclaimed(name); err != nil {
+		return err
+	}
+	n.dropClaimsOf(name)
 	m = n.editMember(name)
 	m.Removed, m.Online, m.Incarnation = true, false, 0
 	d := *n.Document
@@ -185,6 +190,46 @@ func (n *State) memberRemove(name string, out *Outcome) error {
 	n.dropAttributes(name)
 	n.touch(cib.ObjectKey("node", name))
 	out.MembersChanged, out.ConfigChanged, out.DecisionNeeded = true, true, true
+	return nil
+}
+
+// checkUnclaimed refuses to remove or rename a node on which a resource may be active. A node that is online and cannot probe a
+// resource may be removed: it has started nothing, and would otherwise have to be given the secret first.
+func (n *State) checkUnclaimed(name string) error {
+	m, configured := n.Member(name), ConfiguredIn(&n.Document.Config)
+	resources := slices.DeleteFunc(n.ClaimedOn(name), func(id string) bool {
+		state := n.Claim(id, name).State
+		return state == ClaimUnprobed && m.Online || (state == ClaimUnprobed || state == ClaimRebooted) && !configured(id)
+	})
+	const named = 3
+	list := strings.Join(resources[:min(len(resources), named)], ", ")
+	if len(resources) > named {
+		list += fmt.Sprintf(" and %d more", len(resources)-named)
+	}
+	switch {
+	case len(resources) == 0:
+		return nil
+	case m.Online:
+		return fmt.Errorf("%s may still run on node %s: put it into standby or stop it first", list, name)
+	}
+	return fmt.Errorf("%s may still run on node %s: have it fenced (crm node fence %[2]s), or make sure that nothing runs there and confirm that (crm node clearstate %[2]s)", list, name)
+}
+
+// CheckRemoval refuses to remove a node whose history was erased while it is lost, or while it is being probed: nothing says what it
+// runs. Claims do from Level4 on. Below it Apply has to agree with older builds, so who proposes asks first.
+func (n *State) CheckRemoval(e *Entry) error {
+	if e.MemberRemove == nil || n.Feature >= Level4 {
+		return nil
+	}
+	name := e.MemberRemove.Name
+	m, st := n.Member(name), n.Document.Status.Node(name)
+	switch {
+	case m == nil || st == nil || m.Incarnation == 0 || len(n.Document.Config.Resources) == 0:
+	case !m.Online:
+		return fmt.Errorf("node %s was lost, and is not known to be off: have it fenced (crm node fence %[1]s), or make sure that it is off and confirm that (crm node clearstate %[1]s)", name)
+	case slices.ContainsFunc(n.Pending, func(p Pending) bool { return p.Node == name && p.Resource != "" }):
+		return fmt.Errorf("operations are under way on node %s: wait for their end (crm wait)", name)
+	}
 	return nil
 }
 

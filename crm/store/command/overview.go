@@ -28,6 +28,10 @@ func (s *State) Overview() *State {
 	}
 
 	quiet := s.quiet()
+	for _, c := range s.UnsettledClaims() { // the others say no more than the history
+		out.Claims = append(out.Claims, c.Claim)
+		delete(quiet, c.Resource)
+	}
 	brief := func(list []*cib.Resource) []*cib.Resource {
 		list = slices.Clone(list)
 		for i, r := range list {

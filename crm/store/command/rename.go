@@ -42,6 +42,10 @@ func (n *State) memberRename(r *MemberRename, out *Outcome) error {
 	case m.Incarnation != 0 || n.hasActive(r.Name, true) || slices.ContainsFunc(n.Pending, func(p Pending) bool { return p.Node == r.Name || p.Target == r.Name }):
 		return fmt.Errorf("node %s was lost, and is not known to be off: it keeps its name until it is fenced, or was back and has stopped in order", r.Name)
 	}
+	if err := n.checkUnclaimed(r.Name); err != nil {
+		return err
+	}
+	n.dropClaimsOf(r.Name)
 	changes := cib.Diff(n.Document, doc)
 	if doc, err = cib.Apply(n.Document, changes); err != nil {
 		return err

@@ -90,6 +90,8 @@ type State struct {
 	Access []Access `cbor:"51,keyasint,omitempty"`
 	// Rotation is the newest wish for new keys; nil = there was none.
 	Rotation *Rotation `cbor:"60,keyasint,omitempty" level:"2"`
+	// Claims say on which nodes each resource may be active. They are sorted by resource and node.
+	Claims []*Claim `cbor:"70,keyasint,omitempty" level:"4"`
 }
 
 // Member is a full node of the cluster.
@@ -176,6 +178,8 @@ type Pending struct {
 	Reason string `cbor:"19,keyasint,omitempty"`
 	// OldSecret says that a secret changed after the operation was given out, so that it may have run with the old one.
 	OldSecret bool `cbor:"22,keyasint,omitempty" level:"2"`
+	// Unfenced says that the resource may start before a lost node is fenced, by its meta attribute requires.
+	Unfenced bool `cbor:"70,keyasint,omitempty" level:"4"`
 }
 
 // Same reports whether p and q ask the same of the same node. The numbers of the instances of an anonymous clone,

@@ -20,12 +20,18 @@ const (
 	StatusError        = 4
 	StatusNotInstalled = 7
 	StatusNotConnected = 8
+	StatusNoSecrets    = 11
 )
 
 // Exit codes of agents (docs/policy/state.md 8.1).
 const (
 	rcOK               = 0
+	rcGeneric          = 1
+	rcInvalidParameter = 2
+	rcNotInstalled     = 5
+	rcNotRunning       = 7
 	rcPromoted         = 8
+	rcFailedPromoted   = 9
 	rcDegraded         = 190
 	rcDegradedPromoted = 191
 )
@@ -79,6 +85,7 @@ func (n *State) nodes(facts []NodeFact, timeMS int64, out *Outcome) error {
 					st.History, st.HasHistory = nil, false
 					n.Orphans = append(n.Orphans, orphans...)
 				}
+				n.claimsOfNewProcess(f.Name, m.Boot != f.Boot && m.Boot != "" && f.Boot != "")
 				ed.DeleteTransient(i, "shutdown")
 				st = ed.State(i)
 			}
@@ -106,6 +113,9 @@ func (n *State) nodes(facts []NodeFact, timeMS int64, out *Outcome) error {
 			ed.SetTransient(i, "shutdown", seconds)
 		case NodeLeft:
 			m.Online, m.Incarnation = false, 0
+			if mutant.LeaveClearsClaims {
+				n.dropClaimsOf(f.Name)
+			}
 			n.sent(ed, i, "")
 			n.giveUpFencing(func(p *Pending) bool { return p.Node == f.Name }, f.Name+" left before it answered", timeMS, out)
 			n.dropPending(func(p *Pending) bool { return p.Node == f.Name }, out)
@@ -169,7 +179,7 @@ func (n *State) dispatch(d *Dispatch, timeMS int64, out *Outcome) error {
 	if len(n.Pending)+len(d.Actions) > MaxPending {
 		return fmt.Errorf("%d actions are pending already, which is the most", len(n.Pending))
 	}
-	known := n.pendingIndex(len(d.Actions))
+	known, check := n.pendingIndex(len(d.Actions)), n.NewStartCheck()
 	for i := range d.Actions {
 		a := &d.Actions[i]
 		m := n.Member(a.Node)
@@ -185,11 +195,15 @@ func (n *State) dispatch(d *Dispatch, timeMS int64, out *Outcome) error {
 		if known.has(a) {
 			return fmt.Errorf("%s on %s is pending already", a.Key, a.Node)
 		}
+		if err := check.Admit(a); err != nil {
+			return err
+		}
 	}
 	n.Transition = max(n.Transition, d.Transition)
 	if len(d.Actions) > 0 {
 		for i := range d.Actions {
 			d.Actions[i].Index, d.Actions[i].Since = n.Index, timeMS/1000
+			n.claimDispatched(&d.Actions[i], out)
 		}
 		n.Pending = slices.Concat(n.Pending, d.Actions)
 		out.Dispatched = d.Actions
@@ -381,6 +395,7 @@ func (n *State) orphan(ed *cib.Editor, r *Result, out *Outcome) {
 	p := n.Orphans[at]
 	n.Orphans = slices.Delete(slices.Clone(n.Orphans), at, at+1)
 	if p.Task == "migrate_to" && r.Status == StatusDone && r.RC == 0 && n.Feature >= Level2 {
+		n.claimResult(&p, r, out)
 		n.sentLate(ed, &p)
 	} else {
 		n.finish(ed, &p, r, out)
@@ -411,6 +426,11 @@ func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
 		n.cancelled(ed, i, p)
 		return
 	}
+	if p.Task == "stop" && r.Status == StatusDone {
+		n.probeNamesakes(ed, i, p)
+	}
+	r = n.confirmedResult(p, r)
+	n.claimResult(p, r, out)
 	if r.Status == StatusCancelled {
 		return
 	}
@@ -564,6 +584,10 @@ func (n *State) recurring(ed *cib.Editor, r *Result, out *Outcome) {
 		return
 	}
 	h := ed.History(i, r.Recurring.Resource, cib.ResourceHistory{ID: r.Recurring.Resource})
+	if was := &st.History[at]; r.Recurring.Task == "monitor" {
+		n.claimResult(&Pending{Node: r.Node, Task: "monitor", IntervalMS: r.Recurring.IntervalMS,
+			Resource: was.ID, Class: was.Class, Provider: was.Provider, Type: was.Type}, r, out)
+	}
 	op := ops[o]
 	expected := expectedRC(op.TransitionKey)
 	op.CallID, op.RC, op.Status, op.ExitReason, op.Output = r.CallID, r.RC, r.Status, r.ExitReason, r.Output
@@ -633,7 +657,7 @@ func (n *State) forget(f *Forget, out *Outcome) error {
 			return err
 		}
 	}
-	ed := cib.NewEditor(n.Document)
+	ed, configured := cib.NewEditor(n.Document), ConfiguredIn(&n.Document.Config)
 	for i := range n.Document.Status.Nodes {
 		name := n.Document.Status.Nodes[i].Name
 		if f.Node != "" && name != f.Node {
@@ -657,6 +681,12 @@ func (n *State) forget(f *Forget, out *Outcome) error {
 			clearFailures(ed, at, f.Resource, f.Operation, f.IntervalMS)
 			out.DecisionNeeded = true
 			continue
+		}
+		for _, id := range n.ClaimedOn(name) {
+			unknown := ed.State(at).Resource(id) == nil && (f.Resource == "" || namesResource(f.Resource, id))
+			if unknown || slices.Contains(ids, id) {
+				n.claimForgotten(ed.State(at), id, configured, out)
+			}
 		}
 		for _, id := range ids {
 			clearFailures(ed, at, id, "", 0)

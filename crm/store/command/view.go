@@ -9,10 +9,11 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 )
 
-// PolicyDocument returns the document as a decision sees it: with the operations under way as pending
-// history entries, and with leader as the deciding node ("" = none). The state is not changed.
+// PolicyDocument returns the document as a decision sees it: with the claims that the history lacks, the operations under way as
+// pending history entries, and with leader as the deciding node ("" = none). The state is not changed.
 func PolicyDocument(s *State, leader string) *cib.Document {
 	ed := cib.NewEditor(s.Document)
+	s.showClaims(ed)
 	for i := range s.Pending {
 		p := &s.Pending[i]
 		if p.Resource == "" || p.Task == "cancel" || p.Task == "notify" {
@@ -184,7 +185,8 @@ func (s *State) Excerpt(resource, node string) *State {
 // rules, alerts, messages of changes, and what agents wrote.
 func (s *State) Status() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: slices.Clone(s.Members),
-		Revision: s.Revision, Transition: s.Transition, StatusRevision: s.StatusRevision, Links: s.Links, Document: StatusDocument(s.Document)}
+		Revision: s.Revision, Transition: s.Transition, StatusRevision: s.StatusRevision, Links: s.Links, Document: StatusDocument(s.Document),
+		Claims: s.Claims}
 	for i := range out.Members {
 		out.Members[i].Key, out.Members[i].Seal = nil, nil
 	}
