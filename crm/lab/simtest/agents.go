@@ -20,6 +20,8 @@ type service struct {
 	noStart bool   // the next start fails
 	settled bool   // its start has ended well, and no stop has begun since
 	stops   int
+	// unseen says that no monitor finds the service yet, unseenRole that none finds it promoted yet: another program is at work on it.
+	unseen, unseenRole bool
 
 	stopFailed bool // a stop has failed: only fencing ends it
 }
@@ -35,6 +37,8 @@ type run struct {
 	result *agents.Result
 	gone   bool // the machine lost power, or the result was acknowledged
 	killed bool // cancelled or timed out
+	// outlives is called when the agent is killed with its runner; nil = nothing goes on then.
+	outlives func()
 }
 
 // ledger says what really happened to every exclusive resource, whatever the cluster believes.
@@ -57,9 +61,8 @@ func (m *machine) givenUp(other string) bool {
 type row struct {
 	active map[string]bool // by machine: between the acceptance of a start and its end
 	ready  bool            // the start has ended
-	// unseen: it came by a live migration of which the node there was not told yet. One that is cut off just then does not look for it: it
-	// neither stops it nor keeps from leaving.
-	unseen bool
+	// arrived is when it came by a live migration; 0 = it was started.
+	arrived time.Duration
 	// last is the machine on which it was active last; released says that the cluster has a proof that it is
 	// not active there any more: a stop or a probe that said so, the power switch, or an orderly leave.
 	last     string
@@ -105,7 +108,7 @@ func (l *ledger) start(m *machine, resource string) {
 		l.w.violate("I2", "%s starts on %s, but it was active last on %s and nothing proves that it is not any more", resource, m.name, r.last)
 	}
 	r.active[m.name], r.began = true, l.w.now
-	r.last, r.released, r.off, r.stopped, r.alone, r.ready, r.unseen = m.name, false, false, false, false, false, false
+	r.last, r.released, r.off, r.stopped, r.alone, r.ready, r.arrived = m.name, false, false, false, false, false, 0
 }
 
 // ready is called when a start or a promotion has ended.
@@ -120,7 +123,7 @@ func (l *ledger) moved(from, to *machine, resource string) {
 	r := l.row(resource)
 	delete(r.active, from.name)
 	r.active[to.name] = true
-	r.last, r.released, r.off, r.unseen = to.name, false, false, true
+	r.last, r.released, r.off, r.arrived = to.name, false, false, l.w.now
 }
 
 // release is called when an agent on the machine said that the resource is not active there.
@@ -156,10 +159,13 @@ func (l *ledger) fenced(m *machine) {
 	}
 }
 
-// left is called when a node has left in order.
+// left is called when a node has left in order. It has stopped what it runs, unless it was told to leave that alone. A node without
+// quorum cannot know of a live migration that has ended since it probed last: there the claim keeps the service from running twice.
 func (l *ledger) left(m *machine) {
 	for _, name := range l.order {
-		if l.rows[name].active[m.name] && !l.rows[name].unseen {
+		r := l.rows[name]
+		justArrived := m.proc.n.Alone() && r.arrived != 0 && l.w.now < r.arrived+arrivalLimit
+		if r.active[m.name] && !m.proc.leftAlone && !justArrived {
 			l.w.violate("I2", "%s has left while %s is active on it", m.name, name)
 		}
 	}
@@ -209,6 +215,7 @@ func (m *machine) run(p *process, req agents.Request) {
 		w.tell("%s %s%s %s (%s)", m.name, req.Operation, about(&req), req.Resource, req.ID)
 	}
 	req, r.ran = m.asStarted(req)
+	req.Resource = serviceOf(req.Resource)
 	s := m.service(req.Resource)
 	elsewhere := s.active && req.Params[whereParam] != s.where
 	ok := agents.RCOK
@@ -239,7 +246,8 @@ func (m *machine) run(p *process, req agents.Request) {
 			w.ledger.start(m, req.Resource)
 		}
 		s.active, s.broken, s.where = true, false, req.Params[whereParam]
-		end = func() { s.settled = true; w.ledger.ready(m, req.Resource) }
+		end = func() { s.settled, s.unseen = true, false; w.ledger.ready(m, req.Resource) }
+		r.outlives = func() { m.completeLater(s, &s.unseen, end) }
 	case agents.OpPromote:
 		w.checks.startAccepted(p, req)
 		if !s.active {
@@ -247,7 +255,8 @@ func (m *machine) run(p *process, req agents.Request) {
 		}
 		w.ledger.start(m, promotedRow)
 		s.leads = true
-		end = func() { w.ledger.ready(m, promotedRow) }
+		end = func() { s.unseenRole = false; w.ledger.ready(m, promotedRow) }
+		r.outlives = func() { m.completeLater(s, &s.unseenRole, end) }
 	case agents.OpDemote:
 		if elsewhere {
 			break
@@ -268,8 +277,8 @@ func (m *machine) run(p *process, req agents.Request) {
 			s.active, there.active, there.where = false, true, s.where
 			w.ledger.moved(m, target, req.Resource)
 		}
+		r.outlives = func() { m.completeLater(s, new(bool), end) }
 	case agents.OpMigrateFrom:
-		w.ledger.row(req.Resource).unseen = false
 		end = func() {
 			if !s.active {
 				ok = agents.RCGeneric
@@ -294,7 +303,7 @@ func (m *machine) run(p *process, req agents.Request) {
 			w.ledger.stopAllowed(m, req.Resource)
 		}
 		end = func() {
-			s.active, s.broken = false, false
+			s.active, s.broken, s.unseen = false, false, false
 			m.demoted(s)
 			if exclusive(req.Resource) {
 				w.ledger.release(m, req.Resource)
@@ -303,7 +312,7 @@ func (m *machine) run(p *process, req agents.Request) {
 			}
 		}
 	case agents.OpMonitor:
-		if elsewhere {
+		if elsewhere || s.unseen {
 			ok = agents.RCNotRunning
 			break
 		}
@@ -312,7 +321,7 @@ func (m *machine) run(p *process, req agents.Request) {
 			break
 		}
 		switch {
-		case s.leads:
+		case s.leads && !s.unseenRole:
 			ok = agents.RCRunningPromoted
 		case !s.active:
 			ok = agents.RCNotRunning
@@ -340,7 +349,7 @@ func (m *machine) run(p *process, req agents.Request) {
 
 // demoted ends the promoted role of a service, if it is one that can have it.
 func (m *machine) demoted(s *service) {
-	s.leads = false
+	s.leads, s.unseenRole = false, false
 	if s.name == "cp" {
 		m.w.ledger.release(m, promotedRow)
 	}

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/policy"
@@ -29,6 +30,8 @@ const (
 	// slowStops.
 	stopLimit = 15 * time.Second
 	slowStops = 3 * maxSlow
+	// arrivalLimit is how long a node without quorum may take to find a service that a live migration has brought.
+	arrivalLimit = 5 * time.Second
 )
 
 // checker holds what the invariants compare.
@@ -80,6 +83,7 @@ func (c *checker) process(p *process) {
 			w.violate("I5", "%s: the state goes back from index %d to %d", p.m.name, p.index, s.Index)
 		}
 		c.handedOut(p, s)
+		c.configured(p, s)
 		p.index = s.Index
 		c.compare(p, s)
 		sum := summary(s)
@@ -123,6 +127,19 @@ func (c *checker) process(p *process) {
 		c.fences = n
 		if c.calm {
 			w.violate("I20", "%s was fenced by %s without a fault", w.power.log[n-1].target, w.power.log[n-1].by)
+		}
+	}
+}
+
+// configured notes whether the configuration that a process knows has it leave something alone, and looks for the alarm by which a
+// leader reports that the dispatch check has refused its decision (I22).
+func (c *checker) configured(p *process, s *command.State) {
+	if s.Revision != p.revision {
+		p.revision, p.leftAlone = s.Revision, leavesAlone(s.Document, p.m.name)
+	}
+	if st := s.Document.Status.Node(p.m.name); st != nil {
+		if text, raised := cib.Value(st.Attributes, command.StartRefusedAttribute); raised {
+			c.w.violate("I22", "a decision of %s went against the claims: %s", p.m.name, text)
 		}
 	}
 }
@@ -450,7 +467,10 @@ func (c *checker) stops() {
 			continue
 		}
 		for _, name := range sortedServices(m) {
-			if s := m.services[name]; s.active && !m.stuck(name) && !(exclusive(name) && c.w.ledger.row(name).unseen) {
+			if exclusive(name) && c.w.ledger.row(name).arrived+limit > c.w.now {
+				continue // its time counts from its arrival
+			}
+			if s := m.services[name]; s.active && !m.stuck(name) && !p.leftAlone {
 				c.w.violate("I8", "%s still runs %s %v after it lost contact with the majority", m.name, name, m.cutOff())
 			}
 		}

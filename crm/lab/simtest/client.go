@@ -195,6 +195,9 @@ type operator struct {
 	w       *world
 	pending []*job
 	planned int // changes that are still to come
+
+	handsOff handsOff
+	renamed  bool // the resource solo may have its other name
 }
 
 // later plans a change.
@@ -330,7 +333,8 @@ func (o *operator) standby(name string, on bool) {
 			return nil
 		}
 		obj = obj.Clone()
-		obj.Node.Attributes = []cib.AttributeSet{{ID: "attrs-" + name, Pairs: []cib.NVPair{{ID: "standby-" + name, Name: "standby", Value: value}}}}
+		others := slices.DeleteFunc(obj.Node.Attributes, func(set cib.AttributeSet) bool { return set.ID == "attrs-"+name })
+		obj.Node.Attributes = append(others, cib.AttributeSet{ID: "attrs-" + name, Pairs: []cib.NVPair{{ID: "standby-" + name, Name: "standby", Value: value}}})
 		return config(s, cib.Change{Kind: cib.KindNode, ID: name, Object: &obj})
 	}, nil)
 }

@@ -36,6 +36,9 @@ func (l *ledger) startAllowed(m *machine, resource string) {
 	if m.witness {
 		w.violate("I11", "%s starts on %s, which is a witness", resource, m.name)
 	}
+	if w.leftAlone() {
+		return
+	}
 	for _, c := range order {
 		if c[1] != resource {
 			continue
@@ -67,7 +70,7 @@ func (l *ledger) startAllowed(m *machine, resource string) {
 // stopAllowed checks the constraints when an agent accepts a stop that a leader has handed out.
 func (l *ledger) stopAllowed(m *machine, resource string) {
 	for _, c := range order {
-		if c[0] != resource || !l.row(resource).active[m.name] {
+		if c[0] != resource || !l.row(resource).active[m.name] || l.w.leftAlone() {
 			continue
 		}
 		for _, other := range l.holders(c[1]) {

@@ -55,6 +55,14 @@ var faultTable = []fault{
 	{"keys of new streams lost", (*world).keysLostLater},
 	{"disk hangs", (*world).diskHangs},
 	{"blackout", (*world).blackout},
+	{"runner dies", (*world).runnerDies},
+	{"node maintenance", (*world).nodeMaintenance},
+	{"cluster maintenance", (*world).clusterMaintenance},
+	{"unmanage", (*world).unmanageResource},
+	{"refresh", (*world).refreshSome},
+	{"remove", (*world).removeLost},
+	{"rename", (*world).renameSolo},
+	{"restore", (*world).restore},
 }
 
 // peace changes the cluster without any fault.
@@ -105,6 +113,7 @@ func (w *world) heal() {
 		}
 		w.operator.standby(m.name, false)
 	}
+	w.operator.manageAll()
 	for _, r := range append([]string{"site"}, exclusives...) {
 		w.operator.ban(r, "", false)
 	}
@@ -378,8 +387,9 @@ func (w *world) crashOf(m *machine) {
 func (w *world) crash() { w.crashOf(w.any()) }
 
 // leaveNode stops a node process in order; it is started again once it has left.
-func (w *world) leaveNode() {
-	m := w.any()
+func (w *world) leaveNode() { w.leave(w.any()) }
+
+func (w *world) leave(m *machine) {
 	p := m.proc
 	for _, o := range w.machines {
 		if p == nil || o.proc == nil || o.proc.leaving {

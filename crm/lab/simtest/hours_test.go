@@ -22,11 +22,12 @@ const hoursVariable = "QUORATE_SIMTEST_HOURS"
 func long(seed uint64) Config {
 	cfg := usual(seed)
 	cfg.Long, cfg.Lasting = time.Hour, true
-	if seed%3 == 0 {
-		cfg.Nodes = 2
-	}
+	cfg.Nodes = sizes[seed%uint64(len(sizes))]
 	return cfg
 }
+
+// sizes are the numbers of nodes of long runs, in turn. The usual sizes come more often.
+var sizes = []int{2, 3, 5, 2, 3, 4, 2, 3, 6, 2, 3, 7, 2, 5, 8, 3, 9}
 
 // TestHours runs seeds until they come to the wanted cluster-hours, in one process a core, and tells each minute how far it is. The first
 // violation ends it, with the smallest schedule and the command that repeats it.

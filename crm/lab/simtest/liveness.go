@@ -11,11 +11,14 @@ const (
 	writeLimit  = 5 * time.Second  // for a request that a node of the core has taken
 )
 
+// maxNodes is the size of the largest cluster that can be judged.
+const maxNodes = 9
+
 // core is a majority of the voters that is fully connected, with processes that run and disks that work: whatever the
 // others do, it has to get on.
 type core struct {
 	members uint          // bit per machine
-	life    [8]int        // of the processes
+	life    [maxNodes]int // of the processes
 	since   time.Duration // when it came to be
 }
 
@@ -55,7 +58,7 @@ func (c *checker) liveness() {
 }
 
 // largestCore finds the core with the most members; 0 = there is none.
-func (c *checker) largestCore() (best uint, lives [8]int) {
+func (c *checker) largestCore() (best uint, lives [maxNodes]int) {
 	w := c.w
 	if len(w.machines) > len(lives) { // all subsets are tried, so I19 is for small clusters
 		return 0, lives

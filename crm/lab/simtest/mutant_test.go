@@ -16,12 +16,13 @@ var mutantFlag = flag.Duration("mutant", 2*time.Minute, "TestMutant: look for th
 
 // catches are the invariants that each fault breaks. Another violation does not count as finding it.
 var catches = map[string][]string{
-	"no-fsync":       {"I3", "I4", "I5", "I15"}, // what was confirmed is gone
-	"lease-reads":    {"I4", "I5"},              // reads are old
-	"early-start":    {"I1", "I2"},
-	"wiped-votes":    {"I3", "I4", "I5", "I6", "I15"}, // a second vote in a term, or a leader that lacks what was confirmed
-	"timeout-is-off": {"I1", "I2"},
-	"lost-votes":     {"I6", "I15"},
+	"no-fsync":            {"I3", "I4", "I5", "I15"}, // what was confirmed is gone
+	"lease-reads":         {"I4", "I5"},              // reads are old
+	"early-start":         {"I1", "I2"},
+	"wiped-votes":         {"I3", "I4", "I5", "I6", "I15"}, // a second vote in a term, or a leader that lacks what was confirmed
+	"timeout-is-off":      {"I1", "I2"},
+	"leave-clears-claims": {"I1", "I2", "I12"},
+	"lost-votes":          {"I6", "I15"},
 }
 
 // hunt is the configuration of a seed. Reads by lease are looked for with cuts only: among all faults, a leader that is cut off and still asked is rare.

@@ -48,7 +48,7 @@ func (w *world) relocate(r heldBy) {
 // wanted is the place that the configuration has for a resource.
 func wanted(s *command.State, resource string) (place string) {
 	cib.EachResource(&s.Document.Config, func(r, _ *cib.Resource) {
-		if r.ID == resource && len(r.Params) > 0 {
+		if serviceOf(r.ID) == resource && len(r.Params) > 0 {
 			place = r.Params[0].Pairs[0].Value
 		}
 	})

@@ -303,7 +303,7 @@ func (w *world) decide(in policy.Input) (*policy.Decision, error) {
 
 // votesAtRest is how many of the machines vote at rest: two, or an odd number.
 func (w *world) votesAtRest() int {
-	n := len(w.machines)
+	n := min(len(w.machines), quorum.MaxVoters)
 	if n > 2 && n%2 == 0 {
 		return n - 1
 	}

@@ -24,6 +24,7 @@
 //   - I19 a majority that is fully connected answers requests in time, and brings the services back whatever stays wrong with one machine
 //   - I20 no fencing before the first fault or minutes after the last, nor of a machine that boots after all have lost their power
 //   - I30 a write of an agent to its node's attribute is answered in time and visible at once; it reaches the log once, in order, and before a promotion
+//   - I22 no decision wants a start that the dispatch check refuses
 //
 // A failing run is shown with the fewest faults with which it still fails (Shrink).
 //
@@ -359,7 +360,8 @@ func primitive(id string) string {
 // document is the configuration: a stonith device, ordered and colocated primitives, a group, a clone and a promotable one.
 func (w *world) document() *cib.Document {
 	devices, topology := w.power.definition()
-	text := devices + primitive("db1") + primitive("db2") + primitive("db3") + primitive("app") + primitive("solo") +
+	text := devices + primitive("db1") + primitive("db2") + primitive("db3") + primitive("app") +
+		strings.Replace(primitive("solo"), "<operations>", `<instance_attributes id="solo-params"><nvpair id="solo-where" name="where" value="solo"/></instance_attributes><operations>`, 1) +
 		strings.Replace(primitive("vm"), "<operations>", `<meta_attributes id="vm-m"><nvpair id="vm-1" name="allow-migrate" value="true"/></meta_attributes><operations>`, 1) +
 		`<group id="site">` + primitive("ip") + primitive("web") + `</group>` +
 		`<clone id="c-clone">` + primitive("cd") + `</clone>` +

@@ -28,6 +28,7 @@ var (
 	keepFlag  = flag.String("keep", "", "with -seed: only the faults with these numbers, such as 3,7 (- = none)")
 	longFlag  = flag.Bool("long", false, "with -seed or -many: runs of an hour, as make sim has them")
 	briefFlag = flag.Bool("brief", false, "with -seed or -many: few faults that end, and then some that stay")
+	onlyFlag  = flag.String("only", "", "with -seed or -many: only the faults with these names, with commas between them")
 	manyFlag  = flag.Uint64("many", 0, "survey so many seeds, once each, and count what broke")
 )
 
@@ -76,6 +77,9 @@ func chosen(seed uint64) Config {
 	if *nodesFlag != 0 {
 		cfg.Nodes = *nodesFlag
 	}
+	if *onlyFlag != "" {
+		cfg.Only = strings.Split(*onlyFlag, ",")
+	}
 	return cfg
 }
 
@@ -90,8 +94,8 @@ func fail(t *testing.T, r *Report, cfg Config) {
 	}
 	first := r.Err
 	cfg, r = Shrink(cfg, r, shrinkTries, func(c Config) *Report { return simulate(t, c) })
-	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/lab/simtest -run 'TestSeed$' -seed %d -nodes %d -long=%v -brief=%v -keep %s",
-		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, cfg.Long > 0, cfg.Long == 0 && cfg.Lasting, keepText(cfg.Keep))
+	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/lab/simtest -run 'TestSeed$' -seed %d -nodes %d -long=%v -brief=%v -only %q -keep %s",
+		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, cfg.Long > 0, cfg.Long == 0 && cfg.Lasting, strings.Join(cfg.Only, ","), keepText(cfg.Keep))
 }
 
 // keepText and keepList are the two forms of the flag -keep.
