@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 // fencings has a file for each run of a fence device of which the node process has not said yet that it knows the result: that it has
@@ -53,7 +54,8 @@ func (f *fencings) open() ([]fencing, error) {
 			continue
 		}
 		var one fencing
-		if data, err := os.ReadFile(name); strings.HasSuffix(name, ".new") || info.Size() > maxFencing || err != nil || decoder.Unmarshal(data, &one) != nil || one.Request.ID == "" {
+		unfinished := atomicfile.IsTemporary(e.Name()) || strings.HasSuffix(name, ".new") // the latter of an earlier release
+		if data, err := os.ReadFile(name); unfinished || info.Size() > maxFencing || err != nil || decoder.Unmarshal(data, &one) != nil || one.Request.ID == "" {
 			_ = os.Remove(name) // it was cut while it was written: the run had not begun, or its end was not told
 			continue
 		}
@@ -81,10 +83,7 @@ func (f *fencings) put(req *agents.Request, res *agents.Result) {
 	name := f.name(req.ID)
 	data, err := encoder.Marshal(fencing{Request: agents.Request{ID: req.ID, Resource: req.Resource, Agent: req.Agent, Operation: req.Operation, Timeout: req.Timeout}, Result: res})
 	if err == nil {
-		err = os.WriteFile(name+".new", data, 0o600)
-	}
-	if err == nil {
-		err = os.Rename(name+".new", name)
+		err = atomicfile.Write(name, 0o600, data)
 	}
 	if err != nil {
 		f.log.Error("no record of a fencing: if this process is killed, it may be done twice", "device", req.Resource, "error", err)

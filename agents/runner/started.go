@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/subprocess"
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 // maxCopied bounds the agents of which a copy is kept. Agents are scripts of some ten KiB; a program of this size is installed
@@ -159,23 +160,14 @@ func (s *Started) begin() error {
 			}
 		}
 	}
-	if err := replaceFile(filepath.Join(s.cfg.Files, bootFile), []byte(s.cfg.Boot), 0o600); err != nil {
+	if err := atomicfile.Write(filepath.Join(s.cfg.Files, bootFile), 0o600, []byte(s.cfg.Boot)); err != nil {
 		return err
 	}
 	state := "whole"
 	if s.doubt {
 		state = "doubt"
 	}
-	return replaceFile(filepath.Join(s.cfg.Dir, bootFile), []byte(s.cfg.Boot+"\n"+state), 0o600)
-}
-
-// replaceFile writes a file that only this user can read, whole or not at all.
-func replaceFile(name string, data []byte, mode fs.FileMode) error {
-	temp := filepath.Join(filepath.Dir(name), ".new-"+filepath.Base(name))
-	if err := os.WriteFile(temp, data, mode); err != nil {
-		return errors.Join(err, os.Remove(temp))
-	}
-	return os.Rename(temp, name)
+	return atomicfile.Write(filepath.Join(s.cfg.Dir, bootFile), 0o600, []byte(s.cfg.Boot+"\n"+state))
 }
 
 // get returns the record of a resource; nil = it was not started in this boot. Do not change it.
@@ -248,7 +240,7 @@ func (s *Started) write(resource string, d *started) error {
 	if err != nil {
 		return err
 	}
-	if err := replaceFile(filepath.Join(s.cfg.Dir, resource), data, 0o600); err != nil {
+	if err := atomicfile.Write(filepath.Join(s.cfg.Dir, resource), 0o600, data); err != nil {
 		return err
 	}
 	s.records[resource] = d
@@ -280,7 +272,7 @@ func (s *Started) copy(p subprocess.Program) (string, error) {
 	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return "", err
 	}
-	return file, replaceFile(name, text, 0o700)
+	return file, atomicfile.Write(name, 0o700, text)
 }
 
 // drop forgets a resource that has stopped.

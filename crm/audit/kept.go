@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 // keptFile stands beside the copies and says which records each has, as JSON by the name of its folder. A chain does not show by itself that its
@@ -63,11 +65,10 @@ func (c *Copies) settle() error {
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(c.Dir, keptFile)
-	if err := errors.Join(os.MkdirAll(c.Dir, 0o700), os.WriteFile(path+".new", data, 0o600), syncPath(path+".new")); err != nil {
+	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return err
 	}
-	return errors.Join(os.Rename(path+".new", path), syncPath(c.Dir))
+	return atomicfile.WriteDurably(filepath.Join(c.Dir, keptFile), 0o600, data)
 }
 
 func syncPath(path string) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/node/attribute"
 )
 
@@ -59,8 +60,5 @@ func (f backlogFile) store(writes []attribute.Write) error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(f.path+".new", data, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(f.path+".new", f.path)
+	return atomicfile.Write(f.path, 0o600, data)
 }

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"compress/gzip"
 	"context"
@@ -23,6 +24,7 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -354,24 +356,8 @@ func (d *decisions) writeFile(in *decisionInput) (size int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	name := d.file(in.decision.ID)
-	temporary := name + ".new"
-	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return 0, err
-	}
-	defer func() {
-		if e := f.Close(); err == nil {
-			err = e
-		}
-		if err == nil {
-			err = os.Rename(temporary, name)
-		}
-		if err != nil {
-			os.Remove(temporary)
-		}
-	}()
-	z, err := gzip.NewWriterLevel(f, gzip.BestSpeed)
+	var packed bytes.Buffer
+	z, err := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
 	if err != nil {
 		return 0, err
 	}
@@ -382,11 +368,10 @@ func (d *decisions) writeFile(in *decisionInput) (size int64, err error) {
 	if err = z.Close(); err != nil {
 		return 0, err
 	}
-	info, err := f.Stat()
-	if err != nil {
+	if err = atomicfile.Write(d.file(in.decision.ID), 0o600, packed.Bytes()); err != nil {
 		return 0, err
 	}
-	return info.Size(), nil
+	return int64(packed.Len()), nil
 }
 
 // decisionXML is the document of a decision. A document that the policy could not take may be one that cannot be

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit/anomaly"
+	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"
@@ -287,7 +288,7 @@ func saveJoined(p Paths, cluster transport.ClusterID, key *ecdsa.PrivateKey, rep
 		Certificates: keyring.Certificates{Server: reply.Server, Client: reply.Client}, CAs: reply.CAs}); err != nil {
 		return err
 	}
-	if err := os.WriteFile(p.peersFile(), data, 0o600); err != nil {
+	if err := atomicfile.WriteDurably(p.peersFile(), 0o600, data); err != nil {
 		return err
 	}
 	log, err := raftlog.Create(p.logDir(), raftlog.Identity{ClusterID: string(cluster), NodeID: id, RaftID: membership.RaftID(reply.Raft)}, nil, raftlog.Options{})

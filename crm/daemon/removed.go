@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/agents/runner"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/store/command"
@@ -87,7 +88,7 @@ func (p Paths) wasRemoved(r removal) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(p.logDir(), removalFile), data, 0o600)
+	return atomicfile.WriteDurably(filepath.Join(p.logDir(), removalFile), 0o600, data)
 }
 
 // setAside moves what is stored of the cluster before out of the way, so that the node can join one. It takes the place of what was set aside before.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/fencing/watchdog"
 )
@@ -44,9 +45,7 @@ func (m *resumeMark) keep(holds bool, now time.Duration) error {
 	switch {
 	case holds && m.path != "" && (m.written == 0 || now >= m.written+resumeRenewal):
 		m.written = now
-		if os.WriteFile(m.path+".new", strconv.AppendInt([]byte(m.who), int64(now), 10), 0o600) == nil {
-			_ = os.Rename(m.path+".new", m.path)
-		}
+		_ = atomicfile.Write(m.path, 0o600, strconv.AppendInt([]byte(m.who), int64(now), 10))
 	case !holds && m.written != 0:
 		m.written = 0
 		if err := os.Remove(m.path); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"os"
 	"time"
+
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 // The others rely on a watchdog also when the daemon is killed, stands still or cannot start again, and a Soft ends with its process. So
@@ -52,15 +54,12 @@ func Noted(open func() Device, path string, n Note, t time.Duration) (Device, er
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
+	if err := atomicfile.Write(path, 0o600, binary.BigEndian.AppendUint64(nil, uint64(deadline)), text); err != nil {
 		return nil, err
 	}
-	if _, err = f.Write(append(binary.BigEndian.AppendUint64(nil, uint64(deadline)), text...)); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
-		return nil, errors.Join(err, f.Close())
+		return nil, err
 	}
 	return &noted{open(), path, f, t}, nil
 }

@@ -3,9 +3,7 @@ package keyring
 import (
 	"bytes"
 	"crypto/ecdsa"
-	"crypto/rand"
 	"crypto/x509"
-	"encoding/hex"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -16,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/transport"
 )
@@ -216,53 +215,11 @@ func (f *Folder) open(name string) (_ *os.File, err error) {
 
 // Write replaces a file: after it returned nil the new content is on the disk; if it fails or the machine crashes, the old or the
 // new content is there in full.
-func (f *Folder) Write(name string, content []byte) (err error) {
-	path := filepath.Join(f.path, name)
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("write %s: %w", path, err)
-		}
-	}()
-	var suffix [8]byte
-	if _, err := rand.Read(suffix[:]); err != nil {
-		return err
+func (f *Folder) Write(name string, content []byte) error {
+	if err := atomicfile.WriteIn(f.root, name, keyMode, f.sync, content); err != nil {
+		return fmt.Errorf("write %s: %w", filepath.Join(f.path, name), err)
 	}
-	temp := tempStart + name + "-" + hex.EncodeToString(suffix[:])
-	file, err := f.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, keyMode)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			_ = f.root.Remove(temp)
-		}
-	}()
-	_, err = file.Write(content)
-	if err == nil {
-		// The umask may have taken bits away.
-		err = file.Chmod(keyMode)
-	}
-	if err == nil {
-		err = f.sync(file)
-	}
-	if e := file.Close(); err == nil {
-		err = e
-	}
-	if err != nil {
-		return err
-	}
-	if err := f.root.Rename(temp, name); err != nil {
-		return err
-	}
-	dir, err := f.root.Open(".")
-	if err != nil {
-		return err
-	}
-	err = f.sync(dir)
-	if e := dir.Close(); err == nil {
-		err = e
-	}
-	return err
+	return nil
 }
 
 // Remove removes a file and syncs the folder. A file that is not there is no error.

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 )
@@ -143,23 +144,5 @@ func writeFile(name string, data []byte) error {
 			return fmt.Errorf("%s is no regular file", name)
 		}
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Chmod(mode)
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
-	}
-	return os.Rename(f.Name(), name)
+	return atomicfile.WriteDurably(name, mode, data)
 }

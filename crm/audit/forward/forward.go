@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 const (
@@ -196,8 +197,5 @@ func save(path string, seq uint64, name string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	if err := os.WriteFile(path+".new", fmt.Appendf(nil, "%d\n%s\n", seq, name), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return atomicfile.Write(path, 0o600, fmt.Appendf(nil, "%d\n%s\n", seq, name))
 }

@@ -20,6 +20,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 // Watch has the files as they were last seen.
@@ -145,11 +147,7 @@ func (w *Watch) save() error {
 	if err != nil {
 		return err
 	}
-	temp := w.Store + ".new"
-	if err := os.WriteFile(temp, data, 0o600); err != nil {
-		return errors.Join(err, os.Remove(temp))
-	}
-	return os.Rename(temp, w.Store)
+	return atomicfile.WriteDurably(w.Store, 0o600, data)
 }
 
 // list names the files that are there now. Symbolic links are not followed below folders.

@@ -401,8 +401,8 @@ func TestLog_IOErrors(t *testing.T) {
 		dir := t.TempDir()
 		l := mustCreate(t, dir, founding(), Options{})
 		mustSave(t, l, replica.Save{HardState: hard(2, 17, 9), Entries: entries(2, 9, 2), Applied: 9, ConfState: voters(17)})
-		// A folder under the temporary name cannot be opened for writing, not even by root.
-		if err := os.Mkdir(filepath.Join(dir, snapshotName(9, 2)+tempSuffix), 0o700); err != nil {
+		// A file cannot replace a folder, not even for root.
+		if err := os.Mkdir(filepath.Join(dir, snapshotName(9, 2)), 0o700); err != nil {
 			t.Fatal(err)
 		}
 		err := l.Save(replica.Save{Snapshot: snapshot(9, 2, "d", 17)})

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 // sealFile says when log.db was made on this disk, as the file system tells it (statx(2), stx_btime). A file that was copied back is
@@ -56,7 +58,7 @@ func seal(dir, text string) error {
 		}
 		return syncDir(dir)
 	}
-	return replaceFile(dir, sealFile, []byte(text))
+	return atomicfile.WriteDurably(filepath.Join(dir, sealFile), 0o600, []byte(text))
 }
 
 // setDoubted breaks or renews the seal.

@@ -15,6 +15,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 const (
@@ -89,35 +91,7 @@ func writeSnapshot(dir string, m *snapshotMark, data []byte) error {
 	if err != nil {
 		return err
 	}
-	return replaceFile(dir, snapshotName(m.index, m.term), header, data)
-}
-
-// replaceFile puts a file with the parts as its content into the folder, durably: after a crash the old one is there, or the new one.
-func replaceFile(dir, name string, parts ...[]byte) error {
-	name = filepath.Join(dir, name)
-	tmp := name + tempSuffix
-	f, err := os.OpenFile(tmp, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	for _, part := range parts {
-		if err == nil {
-			_, err = f.Write(part)
-		}
-	}
-	if err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(tmp, name)
-	}
-	if err == nil {
-		err = syncDir(dir)
-	}
-	return err
+	return atomicfile.WriteDurably(filepath.Join(dir, snapshotName(m.index, m.term)), 0o600, header, data)
 }
 
 // readSnapshot reads the file which the mark describes and checks every byte of it.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/contract"
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 // agentFile finds an OCF agent where the daemon of this machine would; "" = there is none.
@@ -53,15 +54,11 @@ func (s *Shell) storeReport(r contract.Report) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), ".new-*")
+	data, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name())
-	if err := errors.Join(json.NewEncoder(f).Encode(r), f.Chmod(0o644), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
+	return atomicfile.WriteDurably(name, 0o644, data, []byte("\n"))
 }
 
 // storedReports reads the results of the trials on this node, oldest first.
