@@ -55,6 +55,7 @@ type fencer struct {
 type fenceOrder struct {
 	p         command.Pending
 	running   membership.Incarnation // of the target when it was handed over
+	boot      string                 // of the target's machine then
 	begun     bool                   // handed to the core
 	cancelled bool                   // nobody waits for it any more
 	contact   []command.Contact      // with the target, when it was handed over
@@ -241,7 +242,7 @@ func (f *fencer) do(p command.Pending) {
 		return
 	}
 	f.n.note(Warn, "fencing", "target", p.Target, "action", p.FenceOp, "reason", p.Reason)
-	f.orders[id] = &fenceOrder{p: p, running: f.peer(p.Target).Incarnation, contact: f.n.mem.contact(p.Target)}
+	f.orders[id] = &fenceOrder{p: p, running: f.peer(p.Target).Incarnation, boot: f.bootOf(p.Target), contact: f.n.mem.contact(p.Target)}
 	f.learn()
 	f.begin()
 }

@@ -16,8 +16,8 @@ import (
 const (
 	// doubtPause is how often it is looked whether a target has fallen silent.
 	doubtPause = 50 * time.Millisecond
-	// doubtBeats is how many heartbeats a target must miss whose device has said twice that it is off. Without that second word it has to count as lost.
-	doubtBeats = 5
+	// darkBeats is how many heartbeats longer than the dead time a reboot leaves a target off: all members have called it silent by then.
+	darkBeats = 5
 )
 
 // unconfirmedOff holds back a success while the target is still heard.
@@ -44,24 +44,33 @@ func (f *fencer) peer(name string) (p membership.NodeView) {
 	return p
 }
 
-// lives reports whether the target of an order is heard, here or by others, and has not started anew. This node is: what is told to a node that
-// was switched off reaches nobody.
+// lives reports whether the target of an order has neither been silent for the dead time nor booted. A shorter silence proves nothing: a
+// daemon that is started again makes one, too. This node lives: what is told to a node that was switched off reaches nobody.
 func (f *fencer) lives(o *fenceOrder, a *fencing.Answer) bool {
 	if o.p.Target == f.n.cfg.Name {
 		return true
 	}
 	p := f.peer(o.p.Target)
 	switch {
-	case !here(p.State) && p.State != membership.Cut, p.Incarnation != o.running:
+	case !here(p.State) && p.State != membership.Cut:
+		return false
+	case p.Incarnation != o.running && (p.Boot == "" || p.Boot != o.boot):
 		return false
 	case slices.Equal(a.Devices, []string{watchdogID}) && f.booted(o.p.Target, &p):
 		return false // it feeds its watchdog while it waits to join, and would never fall silent
 	case p.Cause == membership.HeardElsewhere:
 		return p.Unbroken // the others do not say which process they hear: after a silence it may be that of the next boot
-	case len(a.Unverified) > 0:
-		return true
 	}
-	return slices.ContainsFunc(p.Links, func(l membership.LinkView) bool { return f.n.now.Sub(l.Heard) < doubtBeats*f.n.mem.timing.Interval })
+	return true
+}
+
+// bootOf is the boot of a member's machine as it was heard last, or else as the log has it.
+func (f *fencer) bootOf(name string) string {
+	boot := f.peer(name).Boot
+	if mem := f.n.con.state.Member(name); boot == "" && mem != nil {
+		return mem.Boot
+	}
+	return boot
 }
 
 // booted reports whether a member says that its machine has booted since the cluster gave it anything to run.
@@ -75,11 +84,7 @@ func (f *fencer) dark(o *fenceOrder) time.Duration {
 	if !f.lives(o, &fencing.Answer{}) {
 		return 0
 	}
-	dark := doubtBeats*f.n.mem.timing.Interval + doubtPause
-	if f.peer(o.p.Target).Cause == membership.HeardElsewhere {
-		dark += f.n.mem.timing.Dead // until the others call it silent
-	}
-	return dark
+	return f.n.mem.timing.Dead + darkBeats*f.n.mem.timing.Interval + doubtPause
 }
 
 // doubting reports whether a device has said that a node is off, and only its silence is waited for.
@@ -92,7 +97,7 @@ func (f *fencer) doubting(target string) bool {
 	return false
 }
 
-// doubts tells the answers that were held back as successes once the target is silent, or runs anew. When it goes on, the next level
+// doubts tells the answers that were held back as successes once the target is silent, or has booted. When it goes on, the next level
 // is tried, and after the last one the fencing has failed.
 func (f *fencer) doubts() {
 	for _, id := range slices.Sorted(maps.Keys(f.orders)) {
