@@ -520,7 +520,7 @@ func (m *members) handOver() bool {
 		return false
 	}
 	for _, id := range m.n.votes.conf.Voters {
-		if id != m.n.cfg.RaftID && m.hears(id) {
+		if id != m.n.cfg.RaftID && m.hears(id) && m.succeeds(id) {
 			m.askAt = m.n.now
 			if m.n.con.rep.TransferLeader(m.n.now, id) == nil {
 				return true

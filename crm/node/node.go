@@ -166,6 +166,7 @@ type Node struct {
 	fences fencer
 	self   selfFence
 	own    ownAttributes
+	keep   keeping
 
 	now  membership.Instant
 	wall time.Time
@@ -374,6 +375,7 @@ func (n *Node) Leave(now membership.Instant, wall time.Time) {
 	n.at(now, wall)
 	n.leaving = true
 	n.mem.leave()
+	n.member.Leave()
 	n.work()
 }
 
@@ -445,6 +447,7 @@ func (n *Node) work() {
 		n.member.LeaderHeard(time.Duration(n.now))
 	}
 	n.member.Hold(time.Duration(n.votes.holdServices(heard)))
+	n.keepServices(heard)
 	// Raft may know a leader over its streams that membership does not hear: the others are about to fence this
 	// node then, so it begins nothing for them.
 	n.member.Applied(n.con.state, n.con.fresh && heard)
@@ -458,7 +461,11 @@ func (n *Node) work() {
 	alone := n.member.Alone()
 	n.member.Tick(time.Duration(n.now), n.wall, n.free())
 	n.ask(n.member.Question())
-	if n.member.Alone() && !alone {
+	switch {
+	case alone || !n.member.Alone():
+	case n.member.Keeps(time.Duration(n.now)):
+		n.note(Warn, "no leader with quorum is heard: this node keeps its services and starts nothing until the other voter is fenced or back")
+	default:
 		n.note(Warn, "no leader with quorum is heard: this node does what no-quorum-policy says with what runs here",
 			"no-quorum-policy", cib.EffectiveProperty(n.con.state.Document, "no-quorum-policy"))
 	}
@@ -490,14 +497,11 @@ func (n *Node) work() {
 		n.raftMembers()
 	}
 	n.sendResults()
-	if n.leaving && (n.member.Quiet() || n.con.state.ClusterID == "") {
+	if n.leaving && (n.member.Quiet() && n.self.mayDisarm() || n.con.state.ClusterID == "") {
 		n.goodbye() // without quorum nobody can let it go; without a document it was never given anything to run
 	}
-	if n.leaving && n.con.fresh {
-		// It was asked to stop before the cluster counted it in, and so it was given nothing to run.
-		if m := n.con.state.Member(n.cfg.Name); (m == nil || m.Incarnation == 0) && n.votes.mayGo() {
-			n.goodbye()
-		}
+	if n.released() && n.votes.mayGo() {
+		n.goodbye()
 	}
 }
 

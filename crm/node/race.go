@@ -66,11 +66,18 @@ func (f *fencer) headStart(racing bool) time.Duration {
 
 // firstLevel are the devices with which a fencing of the node begins.
 func (f *fencer) firstLevel(node string) []fencing.Device {
-	doc, devices := f.n.con.state.Document, f.parsed(nil)
+	devices := f.parsed(nil)
+	levels := f.levels(node, devices)
+	return slices.DeleteFunc(devices, func(d fencing.Device) bool { return len(levels) == 0 || !slices.Contains(levels[0], d.ID) })
+}
+
+// levels are the ids of the devices that a fencing of the node tries, level by level.
+func (f *fencer) levels(node string, devices []fencing.Device) [][]string {
+	doc := f.n.con.state.Document
 	attribute := nodeAttribute(doc, f.n.wall)
 	levels, _ := fencing.Plan(fencing.Subject{Target: node, Action: fencing.Reboot,
 		Attribute: func(name string) (string, bool) { return attribute(node, name) }}, devices, verify.FenceTopology(doc))
-	return slices.DeleteFunc(devices, func(d fencing.Device) bool { return len(levels) == 0 || !slices.Contains(levels[0], d.ID) })
+	return levels
 }
 
 // askOff asks the devices of a node whether it is off, and returns the ids of the runs; none if one of them cannot tell.

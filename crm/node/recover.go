@@ -49,6 +49,8 @@ func (n *Node) Waits() string {
 		return fmt.Sprintf("waiting for %s (the voters were being changed, and this node does not know whether they were: the others may have gone on without it); %s", away, advice)
 	case d.Reason == quorum.Waiting:
 		return fmt.Sprintf("waiting for %s (wait-for-all: this node has not been together with it since it started, so its state may be old); %s", away, advice)
+	case d.Reason == quorum.Split && v.trouble != "" && n.member.Keeps(time.Duration(n.now)):
+		return fmt.Sprintf("waiting for fencing of %s, which failed and is tried again: %s; this node keeps its services meanwhile and starts nothing; %s", away, v.trouble, advice)
 	case d.Reason == quorum.Split && v.trouble != "":
 		return fmt.Sprintf("waiting for fencing of %s, which failed and is tried again: %s; %s", away, v.trouble, advice)
 	case d.Reason == quorum.Split && v.order != nil && v.order.pending != nil:

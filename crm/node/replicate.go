@@ -216,10 +216,8 @@ func (n *Node) applied(a applied) {
 		n.damped.Applied(n.con.state, time.Duration(n.now))
 	}
 	n.fences.applied()
-	if n.leaving && n.started {
-		if m := n.con.state.Member(n.cfg.Name); (m == nil || m.Incarnation == 0) && n.votes.mayGo() {
-			n.goodbye()
-		}
+	if n.started && n.released() && n.votes.mayGo() {
+		n.goodbye()
 	}
 	m := n.con.state.Member(n.cfg.Name)
 	switch {

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/store/command"
@@ -34,6 +35,7 @@ type selfFence struct {
 	told    membership.Instant // when the report was proposed last
 	saving  membership.Instant // since when a save is out
 	isSaved bool               // none is
+	stays   bool               // it was logged that the node cannot leave, see mayDisarm
 
 	comers map[string]comer // by name
 }
@@ -90,7 +92,7 @@ func (g *selfFence) tick() {
 	}
 	switch {
 	case n.now < g.asked.Add(g.every()):
-	case g.contends():
+	case g.contends(), g.lingers():
 		g.asked = n.now
 		g.lease(n.now)
 	case n.con.role.Leader != 0:
@@ -109,12 +111,39 @@ func (g *selfFence) contends() bool {
 	return (g.armed || n.votes.resumed) && !n.cfg.SharedDisk && n.votes.oneOfTwo(n.cfg.Name) && n.votes.missesNothing() && !n.votes.majority() && len(n.fences.devices) > 0
 }
 
+// lingers reports whether the leave of this node is recorded and it only waits for others to do without its vote. Nobody waits for its
+// watchdog any more.
+func (g *selfFence) lingers() bool {
+	m := g.n.con.state.Member(g.n.cfg.Name)
+	return g.armed && g.n.released() && m != nil && m.Fenced != uint64(g.n.cfg.Incarnation)
+}
+
+// mayDisarm reports whether a node without quorum, which has stopped all that it may stop, can end and disarm its
+// watchdog. The others cannot be told of that: they wait for the watchdog, and then take all that ran here for stopped.
+// So where something is left the node stays, and is reset like any other that is cut off.
+func (g *selfFence) mayDisarm() bool {
+	n := g.n
+	m := n.con.state.Member(n.cfg.Name)
+	armedEarlier := g.time() > 0 && m != nil && m.Incarnation != 0 && m.Boot == n.cfg.Boot
+	oneOfTwo := !n.cfg.SharedDisk && n.votes.oneOfTwo(n.cfg.Name) && n.votes.missesNothing() // nobody waits for its watchdog
+	left := n.member.Leftover()
+	if len(left) == 0 || oneOfTwo || n.released() || !g.armed && !armedEarlier {
+		return true
+	}
+	if !g.stays {
+		g.stays = true
+		n.note(Warn, "this node cannot stop without quorum: resources may be active here, and the others rely on its watchdog",
+			"resource", strings.Join(left, ","))
+	}
+	return false
+}
+
 func (g *selfFence) nextTick() membership.Instant {
 	next := membership.Instant(1<<63 - 1)
 	if !g.isSaved {
 		next = g.saving.Add(g.n.mem.limits.StorageHangs)
 	}
-	if g.time() > 0 && !g.n.gone && (g.n.con.role.Leader != 0 || g.contends()) {
+	if g.time() > 0 && !g.n.gone && (g.n.con.role.Leader != 0 || g.contends() || g.lingers()) {
 		next = min(next, max(g.asked.Add(g.every()), g.n.now))
 	}
 	return next
@@ -141,7 +170,7 @@ func (g *selfFence) answered(id replica.RequestID) bool {
 // lease lets the watchdog be fed for its time from then on, if the cluster counts on this process.
 func (g *selfFence) lease(from membership.Instant) {
 	slow := !g.isSaved && g.n.now.Sub(g.saving) > g.time()/2
-	if until := from.Add(g.time()); until > max(g.until, g.n.now) && !slow && !g.n.gone && g.countedOn() {
+	if until := from.Add(g.time()); until > max(g.until, g.n.now) && !slow && !g.n.gone && (g.countedOn() || g.lingers()) {
 		g.until, g.n.out.FeedUntil = until, until
 	}
 }

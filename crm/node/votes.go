@@ -217,7 +217,8 @@ func (v *votes) candidates() []quorum.Candidate {
 		if mem.Name == v.n.cfg.Name {
 			c.Present, c.CaughtUp, c.Steady = true, true, v.n.now.Sub(v.n.mem.began)
 		} else if p, ok := view.Member(membership.NodeID(mem.NodeID)); ok {
-			c.Barred = c.Barred || leaves(&p) && (few || !slices.Contains(v.conf.Voters, c.ID))
+			successor := v.n.released() && mem.Online // a leader that has left decides nothing, not even the leave of others
+			c.Barred = c.Barred || leaves(&p) && !successor && (few || !slices.Contains(v.conf.Voters, c.ID))
 			c.Present = here(p.State)
 			c.CaughtUp = mem.Online && p.State == membership.Reachable && p.Applied+caughtUpEntries >= v.n.con.rep.Applied()
 			c.Steady, c.Losses = v.n.now.Sub(p.Since), p.Losses
@@ -254,22 +255,6 @@ func (v *votes) few(view *membership.View) bool {
 		}
 	}
 	return stay < quorum.Needed(len(v.conf.Voters))
-}
-
-// mayGo reports whether this node, which leaves in order, can go without taking the quorum with it.
-func (v *votes) mayGo() bool {
-	if !v.n.con.fresh || !slices.Contains(v.conf.Voters, v.n.cfg.RaftID) || len(v.conf.Voters) == 1 {
-		return true
-	}
-	view := v.n.mem.core.View()
-	if !v.few(&view) {
-		return true
-	}
-	if v.goBy == 0 {
-		v.goBy = v.n.now.Add(v.n.mem.limits.Leave)
-	}
-	// Whoever stays has to take the vote; without anybody there is nothing to wait for.
-	return v.n.now >= v.goBy || !slices.ContainsFunc(view.Members, func(p membership.NodeView) bool { return here(p.State) && !leaves(&p) })
 }
 
 // act lets one of two voters settle the loss of the other.
@@ -458,7 +443,7 @@ func (v *votes) untold() bool {
 // nextTick is when act has something to do by itself.
 func (v *votes) nextTick() membership.Instant {
 	switch {
-	case v.n.leaving && v.goBy != 0:
+	case v.goBy != 0 && v.n.released():
 		return max(v.goBy, v.n.now)
 	case v.decision.Reason != quorum.Split || len(v.decision.MayFence) == 0 || v.n.leaving || v.yields(): // as in act
 	case v.order == nil && v.retryAt > v.n.now:

@@ -51,7 +51,7 @@ var Codes = []Code{
 	{"in-drill", "A drill takes links or the disk from this node for a while, or could not begin.", "It ends by itself. `crm audit show --event drill` says who asked for it.", []string{"drill"}},
 	{"only-voter", "This node goes on alone, as the other voters were fenced or declared off.", "Bring the others back soon: there is no failover until then.", []string{"as the only voter"}},
 	{"older-copies", "Voters whose state was restored from copies go on without members that were declared off.", "Check the configuration: what only those members had stored is lost.", []string{"older copies go on"}},
-	{"quorum-lost", "This node hears no leader with a majority, and follows no-quorum-policy.", "`crm cluster status` says who is missing.", []string{"no leader with quorum"}},
+	{"quorum-lost", "This node hears no leader with a majority, and follows no-quorum-policy.", "`crm cluster status` says who is missing.", []string{"no leader with quorum", "cannot stop without quorum"}},
 	{"self-fencing", "This node ends itself, because the others take it for off or cannot count on it.", "`crm fence history` on another node says why. If a device reported success, check its wiring with `crm fence test`.",
 		[]string{"this node was fenced", "the machine was not reset", "this one has to end", "has not counted on this node"}},
 	{"watchdog-trouble", "The watchdog or the shared disk does not work as configured: the machine may be reset, or fail to be.", "Check the devices under `[watchdog]` in quorated.toml. See docs/operating/fencing.md.",

@@ -463,7 +463,7 @@ func (c *checker) stops() {
 	}
 	for _, m := range c.w.machines {
 		p := m.proc
-		if p == nil || m.frozen || c.w.now < p.pausedUntil+limit || c.w.now < p.began+limit || m.cutOff() < limit || m.cutOff() < limit+slowDevice(p) {
+		if p == nil || m.frozen || m.mayKeep() || c.w.now < p.pausedUntil+limit || c.w.now < p.began+limit || m.cutOff() < limit || m.cutOff() < limit+slowDevice(p) {
 			continue
 		}
 		for _, name := range sortedServices(m) {

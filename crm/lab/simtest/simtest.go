@@ -13,7 +13,7 @@
 //   - I3, I4 what was acknowledged to a client stays; linearizable reads show it
 //   - I5 states do not go back, for nodes and for clients, and states of one index are equal
 //   - I6 one acting leader in a term, one vote in a term; no action of an older term, out of order, or that was not handed out
-//   - I7 nothing starts without quorum; I8 a node without quorum stops what it runs in time
+//   - I7 nothing starts without quorum; I8 a node without quorum stops what it runs in time, unless it is one of two that only the power switch can end
 //   - I9 after the last fault the cluster comes to rest: one view, one leader, one state, all running, nothing left to decide
 //   - I10 a decision made again on a copy of the state is the same to the byte
 //   - I11 order, colocation, bans and standby hold at every start and stop; I12 so do the limits of clones
@@ -82,6 +82,8 @@ type Config struct {
 	kind   fenceKind      // of the fence devices; 0 = by the seed
 	// watchdogs gives machines watchdogs beside their fence devices.
 	watchdogs bool
+	// defaultPolicy leaves no-quorum-policy out of the configuration.
+	defaultPolicy bool
 
 	Replica replica.Config // settings of raft; identity and storage are filled in
 	Verbose bool           // debug notes in the trace
@@ -331,7 +333,7 @@ const definition = `<cib crm_feature_set="3.19.0" validate-with="pacemaker-3.9" 
 <configuration>
  <crm_config><cluster_property_set id="options">
   <nvpair id="o1" name="stonith-enabled" value="true"/>
-  <nvpair id="o2" name="no-quorum-policy" value="stop"/>
+  %s
   <nvpair id="o3" name="stonith-watchdog-timeout" value="%s"/>
   <nvpair id="o4" name="node-quarantine" value="0"/>
  </cluster_property_set></crm_config>
@@ -368,7 +370,7 @@ func (w *world) document() *cib.Document {
 		fmt.Sprintf(`<clone id="p-clone"><meta_attributes id="p-m"><nvpair id="p-1" name="promotable" value="true"/>`+
 			`<nvpair id="p-4" name="notify" value="true"/><nvpair id="p-2" name="promoted-max" value="1"/><nvpair id="p-3" name="clone-max" value="%d"/></meta_attributes>`, instancesMax) +
 		strings.Replace(primitive("cp"), "</operations>", `<op id="cp-mon-p" name="monitor" role="Promoted" interval="3s" timeout="10s"/></operations>`, 1) + `</clone>`
-	doc, problems, err := cibxml.Read(fmt.Appendf(nil, definition, w.power.relied(), text, topology))
+	doc, problems, err := cibxml.Read(fmt.Appendf(nil, definition, w.quorumPolicy(), w.power.relied(), text, topology))
 	if err != nil {
 		w.violate("contract", "definition: %v", err)
 		return nil

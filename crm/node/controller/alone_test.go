@@ -215,3 +215,37 @@ func TestMember_AloneAndCalledLost(t *testing.T) {
 		t.Error("db is not stopped")
 	}
 }
+
+// A node without quorum that is told to stop does so, whatever would let its resources run on otherwise.
+func TestMember_LeavingStopsAll(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ policy, requires string }{{"freeze", "fencing"}, {"ignore", "fencing"}, {"stop", "nothing"}} {
+		s := twoMembers(t, fmt.Appendf(nil, `<cib validate-with="pacemaker-3.9"><configuration>
+<crm_config><cluster_property_set id="o"><nvpair id="o1" name="no-quorum-policy" value="%s"/></cluster_property_set></crm_config>
+<nodes><node id="1" uname="n1"/><node id="2" uname="n2"/></nodes>
+<resources><primitive id="power" class="stonith" type="x"/><primitive id="db" class="ocf" provider="t" type="x">
+<meta_attributes id="m"><nvpair id="m1" name="requires" value="%s"/></meta_attributes></primitive></resources><constraints/></configuration>
+<status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"><lrm id="1"><lrm_resources>
+<lrm_resource id="db" class="ocf" provider="t" type="x"><lrm_rsc_op id="db_last_0" operation_key="db_start_0" operation="start" interval="0"
+ rc-code="0" op-status="0" call-id="2" transition-key="1:1:0:x" transition-magic="0:0;1:1:0:x" last-rc-change="1"
+ op-digest="f2317cad3d54cec5d7d7aa7d0bf35cf8"/></lrm_resource>
+</lrm_resources></lrm></node_state></status></cib>`, c.policy, c.requires))
+		m := NewMember(MemberConfig{Node: "n1", Incarnation: 1, QuorumTimeout: time.Second}, 0)
+		m.Applied(s, true)
+		for now := range time.Duration(10) {
+			if now == 5 {
+				m.Leave()
+			}
+			look(m, now*time.Second)
+			for _, p := range m.Do() {
+				if p.Task == "stop" && p.Resource == "db" && now < 5 {
+					t.Errorf("%+v: db is stopped before the node leaves", c)
+				}
+				m.Finished(p.ID, command.Result{RC: p.ExpectedRC})
+			}
+		}
+		if !m.Quiet() || len(m.Leftover()) > 0 {
+			t.Errorf("%+v: Quiet() = %v, Leftover() = %v, want nothing left", c, m.Quiet(), m.Leftover())
+		}
+	}
+}

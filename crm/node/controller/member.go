@@ -48,9 +48,13 @@ type Member struct {
 	soloRuns   map[command.ActionID]command.Pending
 	fences     map[command.ActionID]command.Pending // that this node decided on by itself, without a result
 	arrivals   arrivals
-	quiet      bool      // alone, and nothing ran or was left to stop when it last looked
-	asked      *Question // of the node alone, without an answer; nil = none
-	question   *Question // the same, until it is taken
+	quiet      bool          // alone, and nothing ran or was left to stop when it last looked
+	leftover   []string      // see Leftover
+	leaving    bool          // see Leave
+	keepUntil  time.Duration // see KeepFenced
+	keeps      bool          // Keeps, when the question was asked
+	asked      *Question     // of the node alone, without an answer; nil = none
+	question   *Question     // the same, until it is taken
 
 	do     []command.Pending
 	newest command.ActionID
@@ -74,7 +78,7 @@ func (m *Member) aloneAt() time.Duration { return max(m.lastLeader+m.cfg.QuorumT
 // LeaderHeard tells that a leader with quorum was heard at now.
 func (m *Member) LeaderHeard(now time.Duration) {
 	m.lastLeader = now
-	m.alone = false
+	m.alone, m.quiet = false, false
 }
 
 // SetQuorumTimeout changes how long the node goes on without having heard a leader.
@@ -478,6 +482,7 @@ func (m *Member) Tick(now time.Duration, wall time.Time, free bool) {
 	}
 	m.soloLast, m.soloNext, m.quiet = now, now+soloInterval, false
 	m.calls = max(m.calls, m.newestCall())
+	m.keeps = m.Keeps(now)
 	m.asked = &Question{State: m.arrivals.forget(m.onlyOwn(m.withOutbox()), m.cfg.Node, now), Now: wall}
 	m.question = m.asked
 }
@@ -518,8 +523,14 @@ func (m *Member) Decided(a *Answer, wall time.Time) {
 
 func (m *Member) stopOwn(a *Answer, wall time.Time) {
 	before := m.soloNumber
+	var wanted map[int]bool
+	if m.keeps {
+		wanted = stopsForQuorum(a)
+	}
 	fire := func(a *transition.Action, _ int) transition.Outcome {
 		switch {
+		case m.keeps && (a.Task == "stop" || a.Task == "demote") && !wanted[a.Number]:
+			return transition.Deferred
 		case a.Kind == transition.PseudoEvent:
 			return transition.Done
 		case a.Kind == transition.ResourceOp && a.Node == m.cfg.Node && a.Router == "" &&
@@ -545,6 +556,9 @@ func (m *Member) stopOwn(a *Answer, wall time.Time) {
 	for a.progress.Pass(fire) > 0 {
 	}
 	m.quiet = m.soloNumber == before && !runs(a.Decision.Cluster, m.cfg.Node)
+	if m.quiet {
+		m.leftover = m.findLeftover(a)
+	}
 }
 
 // Look has the node look whether a resource is active here that the cluster does not know of. The result is reported like those of a
@@ -573,11 +587,11 @@ func runs(c *model.Cluster, node string) bool {
 	})
 }
 
-// onlyOwn is the state without what other nodes run and without fencing, if all has to stop without quorum. Nobody can wait
+// onlyOwn is the state without what other nodes run and without fencing, if all has to stop without quorum or since the node leaves. Nobody can wait
 // for the stop that an order puts before one here when it is on a node that is lost, and cannot be fenced. Nor can this node
 // be fenced for a stop that failed; with fencing the policy would leave the rest to that.
 func (m *Member) onlyOwn(s *command.State) *command.State {
-	if cib.EffectiveProperty(s.Document, "no-quorum-policy") != "stop" {
+	if cib.EffectiveProperty(s.Document, "no-quorum-policy") != "stop" && !m.leaving {
 		return s
 	}
 	n := *s
@@ -592,6 +606,9 @@ func (m *Member) onlyOwn(s *command.State) *command.State {
 			if st.InCCM == "0" || st.CRMD == "0" {
 				st := ed.State(at)
 				st.InCCM, st.CRMD, st.Join, st.Expected = "1", "1", "member", "member"
+			}
+			if m.leaving {
+				ed.SetTransient(at, "shutdown", "1")
 			}
 			continue
 		}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -85,4 +86,13 @@ func fenceLeaving(doc *cib.Document) *cib.Document {
 		}
 	}
 	return doc
+}
+
+// othersLeave reports whether another node is leaving and is not let go by the present decision. The leader goes after
+// those: a node whose leave nobody records cannot disarm its watchdog while it has services that are to run on.
+func (l *Leader) othersLeave() bool {
+	return slices.ContainsFunc(l.view, func(v NodeView) bool {
+		m := l.state.Member(v.Name)
+		return v.Name != l.cfg.Node && v.Reachable && v.Leaving && m != nil && m.Online && !slices.Contains(l.left, v.Name)
+	})
 }

@@ -67,6 +67,9 @@ func (l *Leader) walk(wall time.Time) {
 func (l *Leader) releaseLeft(wall time.Time) {
 	var facts []command.NodeFact
 	for _, name := range l.left {
+		if name == l.cfg.Node && l.othersLeave() {
+			continue // their leave brings the next decision
+		}
 		if m := l.state.Member(name); m != nil && m.Incarnation != 0 {
 			facts = append(facts, command.NodeFact{Name: name, Change: command.NodeLeft, Incarnation: m.Incarnation})
 		}
