@@ -105,7 +105,7 @@ func TestLive_SharedDisk(t *testing.T) {
 	path, mark, program := filepath.Join(m.paths.Root, "disk"), filepath.Join(m.paths.Root, "was-reset"), filepath.Join(m.paths.Root, "reset")
 	must(t, os.WriteFile(program, []byte("#!/bin/sh\ntouch "+mark+"\n"), 0o755))
 	must(t, os.WriteFile(path, make([]byte, 1<<20), 0o600))
-	must(t, disk.Create(path, 3*time.Second))
+	must(t, disk.Create(path, 3*time.Second, false))
 	m.configure(fmt.Sprintf("[watchdog]\ndevice = \"software\"\ntime = \"3s\"\nreset = [%q]\ndisk = %q\nslot = \"alpha\"\n", program, path))
 	d := m.runs()
 	shared, err := disk.Open(path)

@@ -161,7 +161,7 @@ func witnessSite(t *trial) error {
 // shareDisk has all machines fence each other by a shared disk.
 func (t *trial) shareDisk() error {
 	path := filepath.Join(t.dir, "shared-disk")
-	if err := errors.Join(os.WriteFile(path, make([]byte, 1<<20), 0o600), disk.Create(path, watchdogTime),
+	if err := errors.Join(os.WriteFile(path, make([]byte, 1<<20), 0o600), disk.Create(path, watchdogTime, false),
 		install(filepath.Join(t.bin, "crm"), filepath.Join(t.dir, "agents", "fence", command.DiskAgent))); err != nil {
 		return err
 	}

@@ -15,7 +15,6 @@ package disk
 
 import (
 	"bytes"
-	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -59,8 +58,8 @@ type Device struct {
 }
 
 // open opens a device past the caches. Files of tests may lie on a file system that cannot do that.
-func open(path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_SYNC|unix.O_DIRECT, 0)
+func open(path string, flags int) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_SYNC|unix.O_DIRECT|flags, 0)
 	if errors.Is(err, unix.EINVAL) {
 		if info, serr := os.Stat(path); serr == nil && info.Mode().IsRegular() {
 			f, err = os.OpenFile(path, os.O_RDWR|os.O_SYNC, 0)
@@ -78,7 +77,7 @@ func buffer(n int64) []byte {
 
 // Open reads the header of a device.
 func Open(path string) (*Device, error) {
-	f, err := open(path)
+	f, err := open(path, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -99,35 +98,6 @@ func Open(path string) (*Device, error) {
 		return nil, fmt.Errorf("%s: %d slots, sectors of %d bytes, watchdog %v, msgwait %v: msgwait must be twice the watchdog or more", path, d.slots, d.sector, d.Watchdog, d.MsgWait)
 	}
 	return d, nil
-}
-
-// Create makes a device with 255 slots. What is on it is lost.
-func Create(path string, watchdog time.Duration) error {
-	f, err := open(path)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	sector := int64(512)
-	if size, err := unix.IoctlGetUint32(int(f.Fd()), unix.BLKSSZGET); err == nil {
-		sector = int64(size)
-	}
-	d := &Device{file: f, sector: sector}
-	head := buffer(sector)
-	copy(head, magic)
-	head[8], head[9], head[32] = 2, 255, 1
-	for at, v := range map[int]int64{12: sector, 16: int64(watchdog / time.Second), 20: 2, 24: 1, 28: 2 * int64(watchdog/time.Second)} {
-		binary.BigEndian.PutUint32(head[at:], uint32(v))
-	}
-	if _, err := rand.Read(head[33:49]); err != nil {
-		return err
-	}
-	for i := int64(1); i <= 2*255; i++ {
-		if err := d.write(i, buffer(sector)); err != nil {
-			return err
-		}
-	}
-	return d.write(0, head) // last, so that half a device is none
 }
 
 // Close closes the device.

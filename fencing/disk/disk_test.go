@@ -26,7 +26,7 @@ func TestDevice(t *testing.T) {
 	if _, err := Open(path); err == nil || !strings.Contains(err.Error(), "is no device of sbd") {
 		t.Errorf("Open() of an empty device = %v", err)
 	}
-	if err := Create(path, 7*time.Second); err != nil {
+	if err := Create(path, 7*time.Second, true); err != nil {
 		t.Fatal(err)
 	}
 	d, err := Open(path)
@@ -89,7 +89,7 @@ func TestOpen_OfSbd(t *testing.T) {
 func TestWatcher(t *testing.T) {
 	t.Parallel()
 	path := device(t)
-	if err := Create(path, 5*time.Second); err != nil {
+	if err := Create(path, 5*time.Second, true); err != nil {
 		t.Fatal(err)
 	}
 	d, err := Open(path)
@@ -137,7 +137,7 @@ func TestWatcher(t *testing.T) {
 // not end by what is left for the other.
 func TestWatcher_SlotTakenTwice(t *testing.T) {
 	path := device(t)
-	if err := Create(path, 5*time.Second); err != nil {
+	if err := Create(path, 5*time.Second, true); err != nil {
 		t.Fatal(err)
 	}
 	d, err := Open(path)
@@ -172,7 +172,7 @@ func TestWatcher_SlotTakenTwice(t *testing.T) {
 func TestWatcher_NewName(t *testing.T) {
 	t.Parallel()
 	path := device(t)
-	if err := Create(path, 5*time.Second); err != nil {
+	if err := Create(path, 5*time.Second, true); err != nil {
 		t.Fatal(err)
 	}
 	d, err := Open(path)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,19 +34,25 @@ const fenceDiskMetadata = `<?xml version="1.0"?>
 </resource-agent>
 `
 
-const fenceDiskUsage = `usage: fence_disk create DEVICE [WATCHDOG-TIME]   make a device; what is on it is lost
-       fence_disk list DEVICE                     show slots and messages
+const fenceDiskUsage = `usage: fence_disk create [--force] DEVICE [WATCHDOG-TIME]   make a device; what is on it is lost
+       fence_disk list DEVICE                               show slots and messages
+A device that is in use or has a signature is refused without --force.
 Without arguments it is a fence agent, which reads NAME=VALUE lines.
 `
 
 // fenceDisk is a fence agent for shared disks, and what makes and shows them.
 func fenceDisk(io IO, args []string) int {
 	var err error
+	force := false
+	if len(args) > 0 && args[0] == "create" {
+		rest := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return arg == "--force" || arg == "-f" })
+		args, force = rest, len(rest) < len(args)
+	}
 	switch {
 	case len(args) == 0:
 		err = fenceDiskAgent(io)
 	case args[0] == "create" && (len(args) == 2 || len(args) == 3):
-		err = createDisk(args[1:])
+		err = createDisk(args[1:], force)
 	case args[0] == "list" && len(args) == 2:
 		err = listDisk(io, args[1], true)
 	case args[0] == "--help" || args[0] == "-h":
@@ -61,7 +68,7 @@ func fenceDisk(io IO, args []string) int {
 	return 0
 }
 
-func createDisk(args []string) error {
+func createDisk(args []string, force bool) error {
 	watchdog := 5 * time.Second
 	if len(args) > 1 {
 		ms, err := cib.ParseInterval(args[1])
@@ -73,7 +80,11 @@ func createDisk(args []string) error {
 	if watchdog < 3*time.Second || watchdog > 5*time.Minute || watchdog%time.Second != 0 {
 		return fmt.Errorf("the time of the watchdog is %v: want whole seconds from 3s to 5m", watchdog)
 	}
-	return disk.Create(args[0], watchdog)
+	err := disk.Create(args[0], watchdog, force)
+	if errors.Is(err, disk.ErrOccupied) {
+		return fmt.Errorf("%w; nothing was written, and --force overwrites it", err)
+	}
+	return err
 }
 
 var diskMessages = map[disk.Message]string{disk.Clear: "clear", disk.Test: "test", disk.Reset: "reset", disk.Off: "off", disk.Exit: "exit", disk.Crash: "crashdump"}

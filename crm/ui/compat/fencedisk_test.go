@@ -36,6 +36,12 @@ func TestFenceDisk(t *testing.T) {
 	if rc, out := run("", "create", path, "3s"); rc != 0 {
 		t.Fatalf("create = %d, %s", rc, out)
 	}
+	if rc, out := run("", "create", path, "3s"); rc != 1 || !strings.Contains(out, "--force overwrites it") {
+		t.Errorf("create again = %d, %s", rc, out)
+	}
+	if rc, out := run("", "create", "--force", path, "3s"); rc != 0 {
+		t.Fatalf("create --force = %d, %s", rc, out)
+	}
 	d, err := disk.Open(path)
 	if err != nil {
 		t.Fatal(err)
