@@ -36,7 +36,10 @@ const (
 var ErrNodeRefused = errors.New("the node process ended for good")
 
 // FinalError tells with which of the final exit codes the node process ended. It is an ErrNodeRefused.
-type FinalError struct{ Code int }
+type FinalError struct {
+	Code     int
+	Stopping bool // it had been asked to stop
+}
 
 // Error implements error.
 func (e *FinalError) Error() string {
@@ -142,12 +145,12 @@ func (s *Supervisor) Run(ctx context.Context, signals <-chan os.Signal) error {
 		switch {
 		case end.err != nil:
 			return end.err
-		case ctx.Err() != nil || stopping:
-			return nil
-		case end.sig == 0 && end.exit == 0:
+		case ctx.Err() != nil:
 			return nil
 		case end.sig == 0 && slices.Contains(s.Process.Final, end.exit):
-			return &FinalError{end.exit}
+			return &FinalError{Code: end.exit, Stopping: stopping} // a node that learns of its fencing while it stops has services left
+		case stopping, end.sig == 0 && end.exit == 0:
+			return nil
 		}
 		if time.Since(begin) >= steady {
 			pause = 0

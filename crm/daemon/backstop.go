@@ -3,7 +3,6 @@ package daemon
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -18,27 +17,20 @@ import (
 	"github.com/quorate/quorate/fencing/watchdog"
 )
 
-// BackstopVerb is the argument with which quorated is the backstop of the software watchdog.
+// BackstopVerb is the argument with which quorated is the backstop of the watchdog.
 const BackstopVerb = "watchdog"
 
-// watchdogNote is there while the software watchdog is armed.
+// watchdogNote is there while the watchdog is armed.
 func (p Paths) watchdogNote() string { return filepath.Join(p.Run, "watchdog") }
 
 func (p Paths) readWatchdogNote() (watchdog.Note, time.Duration, bool) {
 	return watchdog.ReadNote(p.watchdogNote(), machineBoot())
 }
 
-// resetOnce is reset for the software watchdog and its backstop. A program in place of the kernel's reset is started by the one that takes the note away.
-func (c *WatchdogConfig) resetOnce(p Paths) {
-	if len(c.Reset) == 0 || !errors.Is(os.Remove(p.watchdogNote()), fs.ErrNotExist) {
-		c.reset()
-	}
-}
-
 // backstopRestarts is how often the backstop is started again at once between two feedings. One that ends more often waits for the next.
 const backstopRestarts = 3
 
-// backstop keeps a process running that outlives this one, while the software watchdog is armed. That process has a file locked, so its end is
+// backstop keeps a process running that outlives this one, while the watchdog is armed. That process has a file locked, so its end is
 // noticed also if an earlier daemon has started it.
 type backstop struct {
 	paths Paths
@@ -89,7 +81,7 @@ func (b *backstop) start() error {
 		lock, err = open()
 	}
 	if err != nil {
-		return fmt.Errorf("start the process of the software watchdog: %w", err)
+		return fmt.Errorf("start the process of the watchdog: %w", err)
 	}
 	b.watched = true
 	go b.watch(lock)
@@ -118,7 +110,7 @@ func (b *backstop) watch(lock *os.File) {
 	}
 }
 
-// backed is the software watchdog with its backstop.
+// backed is the watchdog with its backstop.
 type backed struct {
 	watchdog.Device
 	backstop *backstop
@@ -127,7 +119,10 @@ type backed struct {
 // Feed implements watchdog.Device.
 func (b backed) Feed() error { return errors.Join(b.Device.Feed(), b.backstop.ensure()) }
 
-// RunBackstop resets the machine when the software watchdog is not fed and its own process has not done so. It returns when the watchdog is
+// FeedLast implements watchdog.Device.
+func (b backed) FeedLast() error { return errors.Join(b.Device.FeedLast(), b.backstop.ensure()) }
+
+// RunBackstop resets the machine when the watchdog is not fed and its own process has not done so. It returns when the watchdog is
 // disarmed.
 func RunBackstop(o Options) error {
 	p := PathsOf(o.Root)
@@ -137,6 +132,6 @@ func RunBackstop(o Options) error {
 	if err != nil {
 		return err
 	}
-	watchdog.Backstop(p.readWatchdogNote, watchdog.Now, launcher.KillAll, func(n watchdog.Note) { (&WatchdogConfig{Reset: n.Reset}).resetOnce(p) })
+	watchdog.Backstop(p.readWatchdogNote, watchdog.Now, launcher.KillAll, func(n watchdog.Note) { resetOnce(p, n) })
 	return nil
 }

@@ -31,19 +31,10 @@ var errFenced = errors.New("this node was fenced and is still there: see \"crm f
 
 // fenced is what a node does that was fenced and is still there (fencing-reaction): others start its services, so they must not go
 // on here. The error is for the administrator, who has to start the node again.
-func (c *Config) fenced(ctx context.Context, panics bool, run *runner.Runner, launcher *subprocess.Launcher, keeper *watchdog.Keeper, log hclog.Logger) error {
+func (c *Config) fenced(ctx context.Context, p Paths, panics bool, run *runner.Runner, launcher *subprocess.Launcher, keeper *watchdog.Keeper, log hclog.Logger) error {
 	if panics {
 		log.Error("this node was fenced and is still there: the machine is reset")
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			launcher.KillAll()
-			c.Watchdog.reset()
-		}()
-		select {
-		case <-done:
-		case <-time.After(panicTime):
-		}
+		watchdog.Within(panicTime, func() { c.Watchdog.endMachine(p, keeper, launcher.KillAll, false, log) })
 		select {
 		case <-ctx.Done():
 			return errFenced

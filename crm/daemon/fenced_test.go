@@ -38,7 +38,7 @@ func TestFenced_Panic(t *testing.T) {
 			time.Sleep(5 * time.Millisecond)
 		}
 	}()
-	if err := cfg.fenced(ctx, true, (*runner.Runner)(nil), launcher, nil, hclog.NewNullLogger()); !errors.Is(err, errFenced) {
+	if err := cfg.fenced(ctx, PathsOf(t.TempDir()), true, (*runner.Runner)(nil), launcher, nil, hclog.NewNullLogger()); !errors.Is(err, errFenced) {
 		t.Errorf("fenced() = %v", err)
 	}
 	if _, err := os.Stat(mark); err != nil {

@@ -202,9 +202,13 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		err = sup.Run(ctx, signals)
 		end := (*runner.FinalError)(nil)
 		again = errors.As(err, &end) && end.Code == exitRemoved
+		if again && end.Stopping {
+			stopRemoved(ctx, p, run, keeper, log)
+			again, err = false, nil
+		}
 	}
 	if end := (*runner.FinalError)(nil); errors.As(err, &end) && (end.Code == exitFenced || end.Code == exitPanic) {
-		err = &ConfigError{cfg.fenced(ctx, end.Code == exitPanic, run, launcher, keeper, log)}
+		err = &ConfigError{cfg.fenced(ctx, p, end.Code == exitPanic, run, launcher, keeper, log)}
 	}
 	if err := notify("STOPPING=1"); err != nil {
 		log.Warn("systemd is not told of the stop", "error", err)

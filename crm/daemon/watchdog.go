@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/agents/subprocess"
 	"github.com/quorate/quorate/crm/cib"
@@ -73,24 +73,45 @@ func (c *WatchdogConfig) keeper(p Paths, back *backstop, launcher *subprocess.La
 	if c.Device == "" {
 		return nil
 	}
-	open := func() (watchdog.Device, error) { return watchdog.Open(c.Device, c.time) }
-	if c.Device == softwareWatchdog {
-		open = func() (watchdog.Device, error) {
-			dev, err := watchdog.Noted(func() watchdog.Device { return watchdog.NewSoft(c.time, launcher.EndAll, func() { c.resetOnce(p) }) },
-				p.watchdogNote(), watchdog.Note{Boot: machineBoot(), Reset: c.Reset}, c.time)
-			return backed{dev, back}, err
-		}
+	open := func() (watchdog.Device, error) {
+		dev, err := c.open(p, launcher)
+		return backed{dev, back}, err
 	}
 	k := watchdog.NewKeeper(c.time, open, func(text string, err error) { log.Error(text, "error", err) })
 	if c.Disk != "" { // armed all the same, one of two nodes would be reset again and again
 		k.Unallowed = fmt.Errorf("the slot of this node on the shared disk %s has not been read", c.Disk)
 	}
-	if _, _, armed := p.readWatchdogNote(); armed && c.Device == softwareWatchdog {
+	if _, _, armed := p.readWatchdogNote(); armed {
 		if err := k.Arm(); err != nil {
 			log.Error("the watchdog of the daemon that was killed is not armed again", "error", err)
 		}
 	}
 	return k
+}
+
+// open arms the device, with the note for its backstop.
+func (c *WatchdogConfig) open(p Paths, launcher *subprocess.Launcher) (watchdog.Device, error) {
+	note := watchdog.Note{Boot: machineBoot(), Reset: c.Reset, Kernel: c.Device != softwareWatchdog}
+	noted := func(open func() watchdog.Device) (watchdog.Device, error) {
+		return watchdog.Noted(open, p.watchdogNote(), note, c.time)
+	}
+	if !note.Kernel {
+		return noted(func() watchdog.Device {
+			return watchdog.NewSoft(c.time, launcher.EndAll, func() { resetOnce(p, note) })
+		})
+	}
+	if _, _, armed := p.readWatchdogNote(); armed {
+		return noted(func() watchdog.Device { return watchdog.Inherit(c.Device, c.time) })
+	}
+	kernel, err := watchdog.Open(c.Device, c.time) // first: a note without a device would reset the machine
+	if err != nil {
+		return nil, err
+	}
+	dev, err := noted(func() watchdog.Device { return kernel })
+	if err != nil {
+		return nil, errors.Join(err, kernel.Disarm())
+	}
+	return dev, nil
 }
 
 // watcher makes what looks at the shared disk.
@@ -110,12 +131,8 @@ func (c *WatchdogConfig) watcher(p Paths, keeper *watchdog.Keeper, launcher *sub
 		Memo:   filepath.Join(p.runnerDir(), "disk-slot"),
 		Tested: func(from string) { log.Info("a test message has come by the shared disk", "from", from) },
 		End: func(m disk.Message, from string) {
-			log.Error("another node has left the message that this one has to end", "message", int(m), "from", from)
-			launcher.EndAll()
-			if m == disk.Off && len(c.Reset) == 0 {
-				_ = unix.Reboot(unix.LINUX_REBOOT_CMD_POWER_OFF)
-			}
-			c.reset()
+			go log.Error("another node has left the message that this one has to end", "message", int(m), "from", from)
+			c.endMachine(p, keeper, launcher.EndAll, m == disk.Off, log)
 		},
 		Say: func(err error) {
 			if err != nil {
@@ -124,17 +141,6 @@ func (c *WatchdogConfig) watcher(p Paths, keeper *watchdog.Keeper, launcher *sub
 				log.Info("the shared disk can be read again")
 			}
 		}}, nil
-}
-
-// reset resets the machine without a look back: what is not on disk yet is not written any more.
-func (c *WatchdogConfig) reset() {
-	for len(c.Reset) > 0 { // it has the place of the kernel's reset, also when it cannot be started at once
-		if _, err := os.StartProcess(c.Reset[0], c.Reset, &os.ProcAttr{}); err == nil {
-			return
-		}
-		time.Sleep(time.Second)
-	}
-	_ = unix.Reboot(unix.LINUX_REBOOT_CMD_RESTART)
 }
 
 // feedWatchdog tells the runner until when it may feed, and the node that the watchdog is armed.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -49,5 +50,24 @@ func TestFencing_RestartIsNotOff(t *testing.T) {
 				t.Errorf("history %+v, want failures only", list)
 			}
 		})
+	}
+}
+
+// A machine that was paused for longer than the others wait for its watchdog resets itself as soon as it learns of that.
+func TestFencing_ResumedAfterWatchdogTime(t *testing.T) {
+	h := newHarness(t, 3, pair("w", "fencing-watchdog-timeout", "-1"), service, "")
+	for _, p := range h.nodes {
+		p.n.cfg.Watchdog = 5 * time.Second
+		p.n.WatchdogArmed(h.clock())
+	}
+	h.run(30*time.Second, h.settled)
+	h.run(5*time.Second, nil)
+	victim := h.follower()
+	victim.dead, victim.ends = true, true
+	h.run(30*time.Second, h.ended(victim.name))
+	victim.dead = false
+	h.run(10*time.Second, func() bool { return victim.err != nil })
+	if !errors.Is(victim.err, ErrPanic) {
+		t.Errorf("it ends with %v, want ErrPanic", victim.err)
 	}
 }

@@ -417,7 +417,7 @@ func (n *Node) HasReady() bool {
 const retryAfter = 10 * time.Millisecond
 
 // ErrPanic says, with ErrFenced, that the machine is to be reset at once.
-var ErrPanic = errors.New("fencing-reaction=panic resets this machine")
+var ErrPanic = errors.New("this machine is reset, as fencing-reaction=panic or a fencing by its watchdog demands")
 
 // ErrFenced says that the cluster holds this node for fenced although it runs. It must stop all that it runs and end. A new process is
 // admitted, and what runs here is probed.

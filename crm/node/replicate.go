@@ -228,7 +228,7 @@ func (n *Node) applied(a applied) {
 		n.fences.forget()
 	case m.Fenced == uint64(n.cfg.Incarnation) && n.out.Err == nil:
 		n.out.Err = ErrFenced
-		if cib.EffectiveProperty(n.con.state.Document, "fencing-reaction") == "panic" {
+		if cib.EffectiveProperty(n.con.state.Document, "fencing-reaction") == "panic" || n.self.overdue() {
 			n.out.Err = fmt.Errorf("%w; %w", ErrFenced, ErrPanic)
 		}
 	}

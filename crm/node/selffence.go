@@ -111,6 +111,21 @@ func (g *selfFence) contends() bool {
 	return (g.armed || n.votes.resumed) && !n.cfg.SharedDisk && n.votes.oneOfTwo(n.cfg.Name) && n.votes.missesNothing() && !n.votes.majority() && len(n.fences.devices) > 0
 }
 
+// overdue reports whether the others have taken this machine for reset only because time has passed, as after a pause
+// by its hypervisor. They were promised that reset, so the node must not take its time to stop services in order.
+func (g *selfFence) overdue() bool {
+	n := g.n
+	byTime := func(id string) bool {
+		return id == watchdogID || slices.ContainsFunc(n.fences.devices, func(d verify.FenceDevice) bool { return d.ID == id && command.ByDisk(d.Agent.Type) })
+	}
+	for _, r := range slices.Backward(n.con.state.Fencing) {
+		if r.Target == n.cfg.Name && r.OK && !r.Late {
+			return g.armed && slices.ContainsFunc(strings.Split(r.Device, ","), byTime)
+		}
+	}
+	return false
+}
+
 // lingers reports whether the leave of this node is recorded and it only waits for others to do without its vote. Nobody waits for its
 // watchdog any more.
 func (g *selfFence) lingers() bool {

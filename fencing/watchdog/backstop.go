@@ -10,14 +10,16 @@ import (
 	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
-// The others rely on a watchdog also when the daemon is killed, stands still or cannot start again, and a Soft ends with its process. So
-// it keeps a note of its deadline in a file, and a backstop in another process does its work when that has passed. The file has the
+// The others rely on a watchdog also when the daemon is killed, stands still or cannot start again. A Soft ends with its process; one of the
+// kernel is fed once more by that end, and does not count the time in which a virtual machine is paused. So each
+// keeps a note of its deadline in a file, and a backstop in another process does its work when that has passed. The file has the
 // deadline, in 8 bytes, and then the Note as JSON. It is there while the watchdog is armed.
 
 // Note says what the backstop does. It does not read the configuration, which may be another one by then.
 type Note struct {
-	Boot  string   // of the machine
-	Reset []string // the program in place of the kernel's reset
+	Boot   string   // of the machine
+	Reset  []string // the program in place of the kernel's reset
+	Kernel bool     `json:",omitempty"` // the watchdog is one of the kernel
 }
 
 const (
@@ -64,10 +66,16 @@ func Noted(open func() Device, path string, n Note, t time.Duration) (Device, er
 	return &noted{open(), path, f, t}, nil
 }
 
-// Feed implements Device. It takes no new room, so a full file system does not matter.
-func (d *noted) Feed() error {
+// Feed implements Device.
+func (d *noted) Feed() error { return d.renew(d.Device.Feed) }
+
+// FeedLast implements Device.
+func (d *noted) FeedLast() error { return d.renew(d.Device.FeedLast) }
+
+// renew moves the deadline and feeds the device. It takes no new room, so a full file system does not matter.
+func (d *noted) renew(feed func() error) error {
 	_, err := d.file.WriteAt(binary.BigEndian.AppendUint64(nil, uint64(Now()+d.time)), 0)
-	return errors.Join(err, d.Device.Feed())
+	return errors.Join(err, feed())
 }
 
 // Disarm implements Device.

@@ -25,15 +25,7 @@ func NewSoft(t time.Duration, end, reset func()) *Soft {
 
 // expire calls end, and reset when that has returned or after the limit.
 func expire(limit time.Duration, end, reset func()) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		end()
-	}()
-	select {
-	case <-done:
-	case <-time.After(limit):
-	}
+	Within(limit, end)
 	reset()
 }
 
@@ -44,6 +36,9 @@ func (s *Soft) Feed() error {
 	s.timer.Reset(s.time - endLimit)
 	return nil
 }
+
+// FeedLast implements Device.
+func (s *Soft) FeedLast() error { return s.Feed() }
 
 // Disarm implements Device.
 func (s *Soft) Disarm() error {

@@ -5,7 +5,7 @@
 // Devices are the kernel's watchdogs ([Open]) and, for machines without one, a supervisor ([Soft]) that ends what agents have
 // started and then resets the machine. Whether the node may go on is decided by crm/node.
 //
-// Times are those of CLOCK_MONOTONIC, which all processes of a machine share.
+// Times are those of CLOCK_BOOTTIME, which all processes of a machine share, and which runs on while it is suspended.
 package watchdog
 
 import (
@@ -22,6 +22,8 @@ import (
 type Device interface {
 	// Feed begins the time anew.
 	Feed() error
+	// FeedLast is Feed for when no more may be allowed: nothing but another Feed begins the time anew after it.
+	FeedLast() error
 	// Disarm stops it. An error means that it may still run.
 	Disarm() error
 }
@@ -49,6 +51,7 @@ type Keeper struct {
 	dev   Device     // nil = not armed
 	until time.Duration
 	other time.Duration // as until, by Allow
+	ended bool          // see Starve
 }
 
 // NewKeeper makes a keeper of a device that is opened, and by that armed, with the first permission. say is told of what went
@@ -60,8 +63,8 @@ func NewKeeper(t time.Duration, open func() (Device, error), say func(text strin
 // Now is the time by which permissions are given.
 func Now() time.Duration {
 	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &ts); err != nil {
-		panic(fmt.Sprintf("CLOCK_MONOTONIC: %v", err)) // Linux has had it for ever
+	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
+		panic(fmt.Sprintf("CLOCK_BOOTTIME: %v", err)) // every Linux that Go runs on has it
 	}
 	return time.Duration(ts.Nano())
 }
@@ -70,6 +73,9 @@ func Now() time.Duration {
 func (k *Keeper) FeedUntil(until time.Duration) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if k.ended {
+		return errors.New("this machine is about to be reset")
+	}
 	if k.now() >= until {
 		return errors.New("the permission to feed the watchdog came too late")
 	}
@@ -79,8 +85,30 @@ func (k *Keeper) FeedUntil(until time.Duration) error {
 	if err := k.arm(); err != nil {
 		return err
 	}
-	k.until = until
+	k.until = max(k.until, until) // permissions may overtake each other
+	return k.feedDevice()
+}
+
+// feedDevice feeds the device while there is a permission, and tells it when that ends before the next keepalive is due.
+func (k *Keeper) feedDevice() error {
+	if k.now()+k.time/feeds >= max(k.until, k.other) {
+		return k.dev.FeedLast()
+	}
 	return k.dev.Feed()
+}
+
+// Starve ends all feeding for good, so that the device resets the machine if nothing else does.
+func (k *Keeper) Starve() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.ended = true
+}
+
+// Armed reports whether the device runs.
+func (k *Keeper) Armed() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.dev != nil
 }
 
 // Arm arms the device without a permission to feed it: the machine is reset unless one comes in time.
@@ -144,8 +172,8 @@ func (k *Keeper) feed(hungry bool) bool {
 	if k.dev == nil {
 		return false
 	}
-	if k.now() < max(k.until, k.other) {
-		if err := k.dev.Feed(); err != nil {
+	if !k.ended && k.now() < max(k.until, k.other) {
+		if err := k.feedDevice(); err != nil {
 			k.say("the watchdog is not fed", err)
 		}
 		return false

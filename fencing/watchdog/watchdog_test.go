@@ -14,8 +14,9 @@ import (
 // standIn notes what is done to it.
 type standIn struct{ log []string }
 
-func (d *standIn) Feed() error   { d.log = append(d.log, "feed"); return nil }
-func (d *standIn) Disarm() error { d.log = append(d.log, "disarm"); return nil }
+func (d *standIn) Feed() error     { d.log = append(d.log, "feed"); return nil }
+func (d *standIn) FeedLast() error { d.log = append(d.log, "last"); return nil }
+func (d *standIn) Disarm() error   { d.log = append(d.log, "disarm"); return nil }
 
 // A device is armed with the first permission, fed while there is one, and left alone when it has ended.
 func TestKeeper(t *testing.T) {
@@ -34,7 +35,7 @@ func TestKeeper(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
-		if want := []string{"feed", "feed", "feed"}; !slices.Equal(dev.log, want) {
+		if want := []string{"feed", "feed", "last"}; !slices.Equal(dev.log, want) {
 			t.Errorf("3 s of permission: %q, want %q", dev.log, want)
 		}
 		if len(said) != 1 || !strings.Contains(said[0], "resets this machine within 5s") {
@@ -47,6 +48,22 @@ func TestKeeper(t *testing.T) {
 			t.Errorf("Disarm() = %v after %q", err, dev.log)
 		}
 	})
+}
+
+// Once the machine is to be reset, no permission has the device fed any more.
+func TestKeeper_Starve(t *testing.T) {
+	t.Parallel()
+	dev := &standIn{}
+	k := NewKeeper(5*time.Second, func() (Device, error) { return dev, nil }, func(string, error) {})
+	if err := k.FeedUntil(Now() + time.Hour); err != nil {
+		t.Fatal(err)
+	}
+	k.Starve()
+	k.Allow(Now() + time.Hour)
+	k.feed(false)
+	if err := k.FeedUntil(Now() + time.Hour); err == nil || len(dev.log) != 1 {
+		t.Errorf("FeedUntil() = %v, and the device saw %q", err, dev.log)
+	}
 }
 
 func TestKeeper_NoDevice(t *testing.T) {
@@ -68,7 +85,7 @@ func TestOpen_NoWatchdog(t *testing.T) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(path, 5*time.Second); err == nil || !strings.Contains(err.Error(), "does not take a time of 5 s") {
+	if _, err := Open(path, 5*time.Second); err == nil || !strings.Contains(err.Error(), "does not say what it supports") {
 		t.Errorf("Open() = %v", err)
 	}
 	if _, err := Open(path+"-none", 5*time.Second); !errors.Is(err, os.ErrNotExist) {

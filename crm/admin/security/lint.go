@@ -6,6 +6,8 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/verify"
 )
 
 // Severity says how bad a weakness is.
@@ -64,6 +66,7 @@ var lints = []struct {
 		return when(cib.IsTrue(cib.EffectiveProperty(f.State.Document, "maintenance-mode")), "the cluster is in maintenance")
 	}},
 	{"one-link", Medium, "the loss of one cable or switch cuts a node off, and it is fenced", "crm export site.toml ; add a link under [nodes.NAME] ; crm apply site.toml", links},
+	{"no-power-fencing", Low, "a virtual machine that was paused still writes for a moment when it is resumed: virtual machines need a power fence device", "crm configure primitive NAME stonith:AGENT ... ; with the agent of the hypervisor or cloud", fencedByTimeAlone},
 	{"no-alert", Low, "failures and alarms wait until somebody looks", "crm configure alert NAME PROGRAM", unalerted},
 	{"no-roles", Low, "whoever works as root can do anything", "crm configure acl_target USER operator", roles},
 	{"unused-secret", Low, "it is kept for a rollback, and goes into each backup", "crm secret rm NAME", func(f *Facts) (wrong []string) {
@@ -100,6 +103,16 @@ func Weaknesses() (list []Weakness) {
 		list = append(list, Weakness{Rule: l.rule, Severity: l.severity, Why: l.why, Mend: l.mend})
 	}
 	return list
+}
+
+// fencedByTimeAlone finds clusters in which nothing but watchdogs, with or without a shared disk, ends a lost node.
+func fencedByTimeAlone(f *Facts) []string {
+	doc := f.State.Document
+	devices := verify.UsableFenceDevices(doc, f.Now)
+	_, watchdogs := command.WatchdogTimeout(doc)
+	other := slices.ContainsFunc(devices, func(d verify.FenceDevice) bool { return !command.ByDisk(d.Agent.Type) })
+	fences := cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) && (watchdogs || len(devices) > 0)
+	return when(fences && !other, "only watchdogs fence, which is not enough if the nodes are virtual machines")
 }
 
 func when(is bool, text string) []string {

@@ -40,3 +40,15 @@ acl_target joe operator
 		o.must(args...)
 	}
 }
+
+func TestLint_OnlyWatchdogs(t *testing.T) {
+	t.Parallel()
+	o := newOffline(t)
+	file := filepath.Join(t.TempDir(), "site.crm")
+	for _, fencing := range []string{"property fencing-watchdog-timeout=-1", "primitive pill stonith:fence_disk params devices=/dev/x"} {
+		if err := os.WriteFile(file, []byte(fencing+"\nalert mail /bin/true\nacl_target joe operator\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o.refusedOffline("weak settings: no-power-fencing\n", "lint", file, "--strict")
+	}
+}
