@@ -39,10 +39,6 @@ func (w *world) held(m *machine) []string {
 	return slices.DeleteFunc(slices.Clone(exclusives), func(name string) bool { return !slices.Contains(w.ledger.holders(name), m.name) })
 }
 
-func (w *world) machineOf(resource string) *machine {
-	return w.machineByName(w.ledger.holders(resource)[0])
-}
-
 // askToLeave tells the node process of a machine to stop.
 func (m *machine) askToLeave() {
 	p := m.proc
@@ -58,7 +54,7 @@ func withoutPower(t *testing.T, cfg Config, before func(w *world), after func(w 
 		if before != nil {
 			before(w)
 		}
-		stays := w.machineOf("db1")
+		stays := w.holder("db1")
 		dies := w.machines[1-stays.index]
 		ran := w.held(stays)
 		w.power.refuse = true
@@ -99,7 +95,7 @@ func TestTwoNodes_KeepsServices(t *testing.T) {
 func TestTwoNodes_KeepsOnlyWhatRequiresFencing(t *testing.T) {
 	withoutPower(t, Config{kind: fenceStatus}, func(w *world) {
 		w.setMeta("db1", "requires", "quorum")
-		w.operator.ban("solo", w.machines[1-w.machineOf("db1").index].name, true)
+		w.operator.ban("solo", w.machines[1-w.holder("db1").index].name, true)
 		w.run(w.now + 10*time.Second)
 	}, func(w *world, stays, _ *machine, ran []string) {
 		want := slices.DeleteFunc(ran, func(name string) bool { return name == "db1" || name == "db2" })

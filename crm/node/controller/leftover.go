@@ -51,6 +51,9 @@ func (m *Member) findLeftover(a *Answer) []string {
 // or were last sent away on any other node.
 func activeByLog(s *command.State, node string) (here []string, elsewhere map[string]bool) {
 	elsewhere = map[string]bool{}
+	for _, id := range s.ClaimedOn(node) {
+		here = append(here, withoutInstance(id))
+	}
 	for i := range s.Document.Status.Nodes {
 		st := &s.Document.Status.Nodes[i]
 		for j := range st.History {

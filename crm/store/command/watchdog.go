@@ -100,7 +100,9 @@ func Unguarded(s *State, agent string) (names []string) {
 		return nil
 	}
 	for i := range s.Members {
-		if m := &s.Members[i]; !m.Removed && m.Incarnation != 0 && !GuardOf(s, m.Name).Disk {
+		m := &s.Members[i]
+		mayRun := m.Incarnation != 0 || len(s.ClaimedOn(m.Name)) > 0 // one that left services behind has disarmed its watchdog
+		if !m.Removed && mayRun && !GuardOf(s, m.Name).Disk {
 			names = append(names, m.Name)
 		}
 	}
