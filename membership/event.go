@@ -68,7 +68,7 @@ const (
 	NeverHeard
 	// NoPart: heartbeats come and a stream is open, but the peer takes no part in the log.
 	NoPart
-	// Stalled: it lives, and says that it cannot work because its storage does not answer.
+	// Stalled: it lives, and says that it cannot work because its storage or its runner does not answer.
 	Stalled
 )
 
@@ -94,7 +94,7 @@ func (c Cause) String() string {
 	case NoPart:
 		return "heartbeats come, but it takes no part in the log"
 	case Stalled:
-		return "its storage does not answer"
+		return "its storage or its runner does not answer"
 	}
 	return fmt.Sprintf("cause %d", uint8(c))
 }

@@ -27,7 +27,7 @@ const (
 	flagGoodbye                  // the node stops now: its silence is no failure
 	flagQuorate                  // the node believes that it has quorum
 	flagEcho                     // the echo fields are there
-	flagStalled                  // the node lives and cannot work: its storage does not answer
+	flagStalled                  // the node lives and cannot work: its storage or its runner does not answer
 )
 
 // ErrHeartbeat is wrapped by all errors about received heartbeats.

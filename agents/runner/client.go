@@ -327,6 +327,10 @@ func (c *Client) SealKey(ctx context.Context) ([]byte, error) {
 	return m.Data, err
 }
 
+// Sync returns when the runner has taken all earlier messages or is gone, and at once if the queue is full.
+// It asks a question that runners of all releases answer from memory.
+func (c *Client) Sync(ctx context.Context) { _, _ = c.SealKey(ctx) }
+
 // errOldRunner answers what a runner of an earlier release does not know.
 var errOldRunner = errors.New("quorated was started before it was upgraded: restart it")
 

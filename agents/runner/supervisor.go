@@ -60,6 +60,8 @@ type Process struct {
 	// wrong. Code 0 ends the Supervisor without error.
 	Final []int
 	Stop  time.Duration // from SIGTERM to SIGKILL; 0 = DefaultStop
+	// Nice, if it is negative, is the nice value that the process gets where that is allowed. It may then lock its memory, too.
+	Nice int
 }
 
 // Supervisor keeps the node process running.
@@ -94,7 +96,7 @@ func (s *Supervisor) Run(ctx context.Context, signals <-chan os.Signal) error {
 	stopping := false
 	for {
 		begin := time.Now()
-		child, served, err := s.start(ctx)
+		child, served, err := s.start(ctx, log)
 		if err != nil {
 			return err
 		}
@@ -178,7 +180,7 @@ func (s *Supervisor) Run(ctx context.Context, signals <-chan os.Signal) error {
 }
 
 // start starts one node process; served receives the end of its connection.
-func (s *Supervisor) start(ctx context.Context) (*subprocess.Child, <-chan error, error) {
+func (s *Supervisor) start(ctx context.Context, log hclog.Logger) (*subprocess.Child, <-chan error, error) {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, nil, fmt.Errorf("socket pair: %w", err)
@@ -198,6 +200,14 @@ func (s *Supervisor) start(ctx context.Context) (*subprocess.Child, <-chan error
 	if err != nil {
 		conn.Close()
 		return nil, nil, err
+	}
+	if s.Process.Nice < 0 {
+		if err := child.RaisePriority(s.Process.Nice); err != nil {
+			log.Info("the priority of the node process is not raised", "error", err)
+		}
+		if err := child.AllowLockedMemory(); err != nil {
+			log.Debug("the node process keeps its limit of locked memory", "error", err)
+		}
 	}
 	served := make(chan error, 1)
 	go func() { served <- s.Runner.Serve(ctx, conn) }()

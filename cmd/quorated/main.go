@@ -18,6 +18,7 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == sandbox.Verb {
 		sandbox.Enter(os.Args[2:])
 	}
+	cli.ErrWriter, cli.OsExiter = daemon.Stderr, daemon.Exit
 	root := &cli.StringFlag{Name: "root", EnvVars: []string{"QUORATE_ROOT"}, Usage: "use DIR/etc, DIR/var and DIR/run instead of the system's folders"}
 	app := &cli.App{
 		Name: "quorated", Usage: "the daemon of a Quorate cluster node", Version: version.Version,
@@ -51,8 +52,9 @@ func main() {
 			},
 		}},
 	}
-	if err := app.Run(os.Args); err != nil {
-		fmt.Fprintln(os.Stderr, "quorated:", err)
-		os.Exit(daemon.ExitCode(err))
+	err := app.Run(os.Args)
+	if err != nil {
+		_, _ = fmt.Fprintln(daemon.Stderr, "quorated:", err)
 	}
+	daemon.Exit(daemon.ExitCode(err))
 }

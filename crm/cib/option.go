@@ -226,6 +226,9 @@ const BootstrapSet = "cib-bootstrap-options"
 // booted. It is there while node-start-delay is set, and goes with the standby that this asks for.
 const BootedAttribute = "#booted"
 
+// RunnerSilentAttribute is the transient attribute by which a node reports that its runner does not answer.
+const RunnerSilentAttribute = "#runner-silent"
+
 // lookup finds a name in the sets without rules, in order of precedence.
 func lookup(sets []AttributeSet, name string) (string, bool) {
 	best := -1

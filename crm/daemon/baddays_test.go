@@ -37,17 +37,17 @@ import (
 func TestMain(m *testing.M) {
 	if len(os.Args) == 3 && os.Args[1] == "--root" {
 		if err := RunRunner(context.Background(), Options{Root: os.Args[2]}); err != nil {
-			fmt.Fprintln(os.Stderr, "quorated:", err)
-			os.Exit(ExitCode(err))
+			_, _ = fmt.Fprintln(Stderr, "quorated:", err)
+			Exit(ExitCode(err))
 		}
-		os.Exit(0)
+		Exit(0)
 	}
 	if len(os.Args) == 4 && os.Args[1] == "node" && os.Args[2] == "--root" {
 		err := RunNode(context.Background(), Options{Root: os.Args[3]})
 		if err != nil {
-			fmt.Fprintln(os.Stderr, "quorated:", err)
+			_, _ = fmt.Fprintln(Stderr, "quorated:", err)
 		}
-		os.Exit(ExitCode(err))
+		Exit(ExitCode(err))
 	}
 	if len(os.Args) == 4 && os.Args[1] == BackstopVerb {
 		os.Exit(ExitCode(RunBackstop(Options{Root: os.Args[3]})))

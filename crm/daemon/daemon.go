@@ -90,6 +90,7 @@ func RunNode(ctx context.Context, o Options) error {
 		return &ConfigError{err}
 	}
 	p.log = newLogger("node", p.cfg)
+	outliveLogReader()
 	conn, err := runner.Inherited()
 	if err != nil {
 		return &ConfigError{err}
@@ -248,6 +249,9 @@ func (p *process) onActive(list []runner.ActiveInfo) {
 }
 
 func (p *process) onHello(list []runner.RunInfo) {
+	if err := lockMemory(); err != nil { // the runner has raised the limit before it says hello
+		p.log.Info("the memory of this process is not locked", "error", err)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.hello, p.runs = true, list

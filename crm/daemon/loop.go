@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -54,6 +53,7 @@ type runs interface {
 	Start(agents.Request) error
 	Cancel(id string) error
 	Ack(id string) error
+	Sync(ctx context.Context)
 }
 
 // loop owns a node.Node: it carries its inputs to it and its outputs to the world. It decides nothing.
@@ -261,13 +261,19 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		if errors.Is(out.Err, node.ErrStorageHangs) {
 			// What waits for the disk would be waited for. The next process finds out whether it answers again.
 			l.hc.Error("this process ends", "error", out.Err)
-			os.Exit(1)
+			Exit(1)
 		}
 		if out.Err != nil {
 			return out.Err
 		}
 		for i := range out.Notes {
 			l.note(&out.Notes[i])
+		}
+		if out.PingRunner {
+			group.Go(func() {
+				l.run.Sync(ctx)
+				l.post(func() { l.n.RunnerAnswered(l.now()) })
+			})
 		}
 		if out.FeedUntil != 0 {
 			until := watchdog.Now() + out.FeedUntil.Sub(l.now())

@@ -36,6 +36,7 @@ func (beats) Route(node.Route)                                              {}
 func (beats) Start(agents.Request) error                                    { return nil }
 func (beats) Cancel(string) error                                           { return nil }
 func (beats) Ack(string) error                                              { return nil }
+func (beats) Sync(context.Context)                                          {}
 func (b beats) Heartbeat(h node.Heartbeat)                                  { b <- h }
 func (b beats) wait(t *testing.T, ctx context.Context, count int, during string) {
 	t.Helper()

@@ -78,10 +78,11 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	p := PathsOf(o.Root)
+	outliveLogReader()
 	// The one before may have been killed with the daemon, and this start may fail.
-	back := &backstop{paths: p, log: hclog.Default()}
+	back := &backstop{paths: p, log: newLogger("runner", &Config{})}
 	if err := back.ensure(); err != nil {
-		hclog.Default().Error("the watchdog stays armed", "error", err)
+		back.log.Error("the watchdog stays armed", "error", err)
 	}
 	cfg, err := LoadConfig(p.ConfigFile())
 	if err != nil {
@@ -191,7 +192,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	}
 	sup := &runner.Supervisor{Launcher: launcher, Runner: run, Logger: log.Named("supervisor"), Process: runner.Process{
 		Path: self, Args: processArgs("node", o.Root), User: cred, API: socket.File, Final: []int{exitConfig, exitFenced, exitPanic, exitRemoved},
-		Env: nodeEnvironment(o),
+		Env: nodeEnvironment(o), Nice: nodeNice,
 	}}
 	serving = true
 	if err := notify("READY=1"); err != nil {
@@ -501,6 +502,6 @@ func runnerKey(name string, draw func() ([]byte, error)) ([]byte, error) {
 }
 
 func newLogger(name string, cfg *Config) hclog.Logger {
-	return codedLogger{hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(cfg.LogLevel), Output: newDedupWriter(os.Stderr),
+	return codedLogger{hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(cfg.LogLevel), Output: newDedupWriter(Stderr),
 		TimeFormat: "2006-01-02T15:04:05.000Z07:00"})}
 }

@@ -196,9 +196,9 @@ func (f *fencer) parsed(but func(*verify.FenceDevice) bool) []fencing.Device {
 	return list
 }
 
-// choose names the member that should do op to the target; "" = nobody can now. When there is no device for the
+// chooseAmong names the member that should do op to the target; "" = nobody can now. When there is no device for the
 // target this node is named: its answer says why, in the history.
-func (f *fencer) choose(s *command.State, target, op string, online []string) string {
+func (f *fencer) chooseAmong(s *command.State, target, op string, online []string) string {
 	f.refresh(s)
 	devices := f.parsed(nil)
 	attribute := nodeAttribute(s.Document, f.n.wall)

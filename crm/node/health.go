@@ -38,8 +38,10 @@ func (n *Node) StorageSilent() time.Duration {
 	return n.now.Sub(n.health.saving)
 }
 
-// stalled reports whether this node cannot work because its storage does not answer.
-func (n *Node) stalled() bool { return n.StorageSilent() >= n.mem.limits.StorageSilent }
+// stalled reports whether this node cannot work because its storage or its runner does not answer.
+func (n *Node) stalled() bool { return n.storageStalled() || n.runner.hangs }
+
+func (n *Node) storageStalled() bool { return n.StorageSilent() >= n.mem.limits.StorageSilent }
 
 // saves notes that a save was given out.
 func (h *health) saves(now membership.Instant) { h.saving = max(now, 1) }
@@ -70,7 +72,7 @@ func (h *health) isSlow(now membership.Instant) {
 // examine lets a leader whose machine is slow hand over to another voter, and tells when the storage stops or begins to answer.
 func (n *Node) examine() {
 	h := &n.health
-	if stalled := n.stalled(); stalled != h.told {
+	if stalled := n.storageStalled(); stalled != h.told {
 		h.told = stalled
 		if stalled {
 			n.note(Warn, "the storage does not answer: this node takes no part until it does", "for", n.StorageSilent().Round(time.Second))

@@ -62,6 +62,8 @@ type Config struct {
 	SharedDisk bool
 	// Resumes says that the process before this one ended less than ResumeWithin ago, in this boot, and was Resumable then.
 	Resumes bool
+	// WatchRunner says that Output.PingRunner is answered.
+	WatchRunner bool
 	// Backlog is what Node.Backlog returned last in an earlier process of this boot.
 	Backlog []attribute.Write
 	// MaxParallel bounds the agents that run at a time; 0 = the executor's default.
@@ -103,6 +105,9 @@ type Output struct {
 	Replies   []Reply
 	Decisions []controller.DecisionRecord
 	Notes     []Note
+
+	// PingRunner asks for a question to the runner, whose answer is given to RunnerAnswered. Only one is out at a time.
+	PingRunner bool
 
 	// FeedUntil is until when the watchdog may be fed; 0 = as before.
 	FeedUntil membership.Instant
@@ -167,6 +172,7 @@ type Node struct {
 	self   selfFence
 	own    ownAttributes
 	keep   keeping
+	runner runnerWatch
 
 	now  membership.Instant
 	wall time.Time
@@ -246,6 +252,7 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 	n.fences.init(n)
 	n.self.init(n)
 	n.own.init(n)
+	n.runner = runnerWatch{n: n, answered: now, next: now}
 	return n, nil
 }
 
@@ -290,6 +297,7 @@ func (n *Node) Tick(now membership.Instant, wall time.Time) {
 	n.health.ticked(now)
 	n.con.rep.Tick(now)
 	n.exec.Tick(now)
+	n.runner.tick()
 	n.mem.tick()
 	n.fences.tick()
 	n.self.tick()
@@ -306,7 +314,7 @@ func (n *Node) NextTick() membership.Instant {
 		next = min(next, t)
 	}
 	next = min(next, n.mem.nextTick(), n.fences.nextTick(), n.votes.nextTick(), n.self.nextTick(), n.nextExam())
-	next = min(next, n.own.nextTick())
+	next = min(next, n.own.nextTick(), n.runner.nextTick())
 	if n.free() || !n.member.Alone() { // else it waits for the answer
 		next = min(next, membership.Instant(n.member.Deadline()))
 	}
@@ -409,7 +417,7 @@ func (n *Node) Ready() Output {
 func (n *Node) HasReady() bool {
 	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
 		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
-		n.mem.core.HasReady() || n.learnersReady() || n.out.BacklogChanged
+		n.mem.core.HasReady() || n.learnersReady() || n.out.BacklogChanged || n.out.PingRunner
 }
 
 // retryAfter is the time after which a proposal that was dropped is made again. While leadership is handed over

@@ -28,6 +28,7 @@ func (n *Node) Adopt(now membership.Instant, runs []executor.Running) {
 // RunFinished gives the result of a run.
 func (n *Node) RunFinished(now membership.Instant, wall time.Time, r agents.Result) {
 	n.at(now, wall)
+	n.runner.answered = now // a ping may wait behind many runs
 	if n.fences.finished(r) {
 		n.work()
 		return

@@ -24,6 +24,9 @@ func (n *Node) Waits() string {
 	if n.leaderHeard() || n.con.state.ClusterID == "" {
 		return ""
 	}
+	if n.runner.hangs {
+		return "the runner of this node does not answer: the node takes no part until it does, and the others fence it"
+	}
 	if n.stalled() {
 		return fmt.Sprintf("the storage of this node has not answered for %v: it takes no part until it does", n.StorageSilent().Round(time.Second))
 	}

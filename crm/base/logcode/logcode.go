@@ -63,6 +63,8 @@ var Codes = []Code{
 		[]string{"fencing", "is not fenced", "fence agent", "fence device", "is switched on again"}},
 	{"machine-slow", "The disk or the processors of this machine did not answer in time.", "Look at its load, swap and disk; on a virtual machine also at snapshots and migrations.",
 		[]string{"the storage does not answer", "this machine is slow", "this process was paused"}},
+	{"runner-silent", "The privileged process that runs agents does not answer, so nothing on this node is monitored, started or stopped.", "Look at the state of the parent quorated process with `ps`, and at the machine's load. `crm timing` says when the node is fenced.",
+		[]string{"the runner does not answer"}},
 	{"node-lost", "A member is not heard any more.", "`crm status` shows whether it was fenced, and where its services are.", []string{"node is "}},
 	{"link-trouble", "A link to a member is dead, slow, or loses packets.", "`crm cluster status` shows each link. Check cable, switch and firewall.", []string{"link is "}},
 	{"operation-failed", "An operation of a resource has failed, was not run, or was broken off.", "`crm explain RESOURCE` says what follows from it; after the repair, `crm resource cleanup RESOURCE`.",

@@ -216,7 +216,7 @@ func (m *machine) start() {
 	n, err := node.New(node.Config{
 		Name: m.name, NodeID: m.id, RaftID: m.raft, Incarnation: p.inc, Boot: fmt.Sprintf("%s-%d", m.name, m.boot),
 		Storage: log, State: state, Replica: settings, Known: m.known, KnownLinks: linkNames[:], Watchdog: w.power.watchdog(), SharedDisk: w.power.kind == fenceDisk,
-		Backlog: m.tools.backlog,
+		Backlog: m.tools.backlog, WatchRunner: true,
 		Resumes: m.resumable != 0 && w.now < m.resumable+node.ResumeWithin,
 	}, 0, p.wall())
 	if err != nil {
@@ -457,6 +457,9 @@ func (p *process) output(out node.Output) {
 		if n.Level > node.Debug || w.cfg.Verbose {
 			w.tell("%s: %s%s", m.name, n.Text, fields(n.Fields))
 		}
+	}
+	if out.PingRunner && !m.frozen { // a runner that stands still does so until its machine is reset
+		p.n.RunnerAnswered(p.now())
 	}
 	if out.FeedUntil != 0 {
 		m.feed(p, out.FeedUntil)

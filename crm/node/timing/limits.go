@@ -24,6 +24,8 @@ type Limits struct {
 	LeaderAnswers time.Duration
 	StorageSilent time.Duration
 	StorageHangs  time.Duration
+	RunnerSilent  time.Duration
+	RunnerHangs   time.Duration
 	NeverHeard    time.Duration
 	NewPeer       time.Duration
 	Leave         time.Duration
@@ -41,6 +43,8 @@ func LimitsOf(t membership.Timing) Limits {
 		LeaderAnswers: max(2*time.Second, 2*t.Interval),
 		StorageSilent: 10*time.Second + longer, // well above what a healthy disk takes under load
 		StorageHangs:  20*time.Second + longer,
+		RunnerSilent:  membership.DefaultTiming.Dead + longer,
+		RunnerHangs:   10*time.Second + longer,
 		NeverHeard:    20*time.Second + longer, // as long as machines take that lost power together
 		NewPeer:       5*time.Second + longer,
 		Leave:         10*time.Second + longer,
@@ -72,6 +76,8 @@ func Table(doc *cib.Document) []Limit {
 		{"fence-retry", FenceRetry, "one of two voters repeats a fencing that has failed"},
 		{"storage-silent", l.StorageSilent, "a node whose disk does not answer takes no part, and is fenced"},
 		{"storage-hangs", l.StorageHangs, "the node process ends if its disk does not answer"},
+		{"runner-silent", l.RunnerSilent, "a node whose runner does not answer gets no new resources, and fences nobody"},
+		{"runner-hangs", l.RunnerHangs, "such a node is fenced, if the others keep their quorum"},
 		{"never-heard", l.NeverHeard, "a member that was not heard since the start is lost"},
 		{"new-peer", l.NewPeer, "a member that a new voter or leader has not heard yet is lost"},
 		{"leave", l.Leave, "a voter that leaves goes without having handed over its vote"},

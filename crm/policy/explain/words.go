@@ -18,6 +18,9 @@ func words(c *model.Cluster, r *model.Resource, n *model.Node, o model.Origin) s
 	case model.OriginBase:
 		return "base score of the node"
 	case model.OriginLocation:
+		if o.ID == cib.RunnerSilentAttribute {
+			return o.Text
+		}
 		return withText("location constraint "+o.ID, "rule", o)
 	case model.OriginHealth:
 		return fmt.Sprintf("node health (property node-health-strategy=%s)", o.ID)

@@ -66,6 +66,7 @@ func Unpack(doc *cib.Document, opts Options) (*model.Cluster, error) {
 	u.status()
 	if !opts.StatusOnly {
 		u.health()
+		u.silentRunners()
 		u.constraints()
 		u.locks()
 	}
