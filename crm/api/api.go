@@ -107,6 +107,13 @@ const RemotePort = 5406
 // MaxBody is the largest request body in bytes: a document of 5,000 resources fits several times.
 const MaxBody = 64 << 20
 
+// The longest texts in a request, in bytes.
+const (
+	MaxName   = 4 << 10  // of a node, resource, attribute, ticket or user
+	MaxReason = 16 << 10 // why a change is made
+	MaxValue  = 1 << 20  // any other text of a change, such as a parameter or a description
+)
+
 // Decision is a decision that a node made as leader.
 type Decision struct {
 	ID         string    `json:"id"` // TERM.TRANSITION; with an f behind it, the policy failed

@@ -64,6 +64,7 @@ var Events = []Event{
 	{45, "drill", Warning, Host, "somebody had this node lose links or its disk for a drill: who, which, for how long"},
 	{50, "fence-start", Warning, Host, "a fence agent begins to fence a node; on the disk before it does"},
 	{51, "fence-run", Notice, Host, "a fence agent was run: target, operation, result"},
+	{52, "fence-end", Warning, Host, "a fencing by this node is in the cluster's history, also one by waiting for a watchdog: target, devices, result"},
 	{60, "key-received", Notice, Access, "this node got the key of the cluster's authority"},
 	{61, "key-dropped", Notice, Access, "this node gave that key away"},
 	{62, "certificate-issued", Info, Access, "this node issued certificates to a member"},
@@ -72,7 +73,7 @@ var Events = []Event{
 	{64, "runner-secret-shared", Notice, Access, "a stored secret was sealed to the key of another node"},
 	{70, "file-changed", Critical, Host, "a program, agent, unit, key or configuration file was changed, and by no upgrade"},
 	{71, "files-upgraded", Notice, Host, "such files are as a package or an installation has them now"},
-	{72, "anomaly", Error, Host, "a rule has found a series: bad signatures, unknown sources, refusals, fencings, or a node or resource that flaps"},
+	{72, "anomaly", Error, Host, "a rule has found a series: bad signatures, unknown sources, refusals, fencings, a node or resource that flaps, or dropped records"},
 }
 
 // EventOf returns the row of a kind; one that is not known has the number 0.

@@ -23,6 +23,8 @@ type Query struct {
 	// Verify checks the whole chain instead of listing records. Known is the newest record that the cluster knows; Seq 0 = none.
 	Verify bool `json:"verify,omitempty"`
 	Known  Head `json:"known,omitzero"`
+	// Due is what the log must have records of, by the replicated state. The node whose log it is fills it in.
+	Due []Due `json:"due,omitempty"`
 	// Newest asks for the newest record that was written and nothing else. With Node only that node is asked, and with Copies
 	// its keepers say whether its log has contradicted them.
 	Newest bool `json:"newest,omitempty"`
@@ -101,6 +103,7 @@ func ask(dir string, q Query, expect Expect) (*Answer, error) {
 	if q.Known.Seq > 0 {
 		expect.Heads = []Head{q.Known}
 	}
+	expect.Due = q.Due
 	size := 0
 	list := func(r Record) error {
 		if q.Verify || !q.Matches(&r) {

@@ -24,11 +24,15 @@ var ErrLate = errors.New("the disk of the audit log does not answer")
 // disk is full or has hung for long, are counted, and the log says how many as soon as it can.
 type Queue struct {
 	*Log
+	// Dropping is told the number of all records that were dropped, whenever it has grown; nil = nobody is. It must not
+	// wait, nor use the queue.
+	Dropping func(total uint64)
 
 	mu      sync.Mutex // guards what follows
 	waiting []*queued  // the first one is being written, by a goroutine that ends with the last
 	late    int        // records that their writers gave up on, and that the disk still has: nobody waits while there is one
-	dropped int
+	dropped int        // records that the log has not told of yet
+	total   uint64
 }
 
 type queued struct {
@@ -70,13 +74,22 @@ func (q *Queue) put(r *queued) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.waiting) >= maxQueued {
-		q.dropped++
+		q.drop()
 		return false
 	}
 	if q.waiting = append(q.waiting, r); len(q.waiting) == 1 {
 		go q.drain(r, q.dropped)
 	}
 	return q.late == 0
+}
+
+// drop counts a record that is lost. The caller holds mu.
+func (q *Queue) drop() {
+	q.dropped++
+	q.total++
+	if q.Dropping != nil {
+		q.Dropping(q.total)
+	}
 }
 
 // drain writes r and all that come behind it.
@@ -88,9 +101,13 @@ func (q *Queue) drain(r *queued, dropped int) {
 			}
 		}
 		head, err := q.Log.Append(r.event, r.data, r.durable)
+		if errors.Is(err, ErrRecord) {
+			head, err = q.Log.Append(r.event, Fit(r.data), r.durable)
+		}
 		q.mu.Lock()
-		if q.dropped -= dropped; err != nil && !errors.Is(err, ErrRecord) {
-			q.dropped++
+		q.dropped -= dropped
+		if err != nil {
+			q.drop()
 		}
 		if r.late {
 			q.late--

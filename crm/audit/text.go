@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/crm/base/plain"
 )
 
 // saidFirst are the fields of records that say most, in the order in which they are shown; the rest follows by name.
@@ -39,7 +41,7 @@ func (r *Record) Summary() string {
 		}
 		fmt.Fprintf(&b, "%s=%s", name, text)
 	}
-	return b.String()
+	return plain.Line(b.String())
 }
 
 func fieldText(v any) string {

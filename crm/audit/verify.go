@@ -45,6 +45,8 @@ type Expect struct {
 	Pruned bool
 	// Copy says that another node has kept it: it may begin and end anywhere, and has no torn tails but its own end.
 	Copy bool
+	// Due is what the log must have records of.
+	Due []Due
 }
 
 // Report tells what a log that is as it was written holds.
@@ -57,6 +59,10 @@ type Report struct {
 	Recovered   int    // torn tails that were marked
 	// Lost has, by the id of another node, how its log has contradicted the copy that the writer of this log keeps.
 	Lost map[uint16]string `json:",omitempty"`
+	// Missing is what was due, and has no record.
+	Missing []Due `json:",omitempty"`
+	// Dropped is how many records the log says that it could not write.
+	Dropped uint64 `json:",omitempty"`
 }
 
 // Verify reads a whole log, which need not be closed, and checks every record. A log that was changed gives
@@ -69,13 +75,13 @@ func verify(dir string, expect Expect, each func(Record) error) (Report, error) 
 	if err != nil {
 		return Report{}, err
 	}
-	v := verifier{expect: expect, each: each, prev: zeroHash}
+	v := verifier{expect: expect, each: each, prev: zeroHash, dues: dues{open: slices.Clone(expect.Due)}}
 	for _, name := range names {
 		if err := v.file(dir, name); err != nil {
 			return v.report, err
 		}
 	}
-	v.report.Files = len(names)
+	v.report.Files, v.report.Missing = len(names), v.dues.missing()
 	if expect.Copy {
 		return v.report, nil
 	}
@@ -100,6 +106,7 @@ type verifier struct {
 	prev   string
 	report Report
 	pruned pruned
+	dues   dues
 
 	name   string
 	offset int64
@@ -231,6 +238,10 @@ func (v *verifier) line(line []byte, whole bool) error {
 		v.pruned.needed.prev = r.prev
 	}
 	v.pruned.look(&r)
+	v.dues.look(&r)
+	if r.event == EventDropped {
+		v.report.Dropped += uint64(max(r.number("count"), 0))
+	}
 	head := Head{r.node, r.seq, lineHash(line)}
 	for _, h := range v.expect.Heads {
 		if h.Seq == head.Seq && h.Hash != head.Hash {

@@ -118,6 +118,7 @@ func (a *anomalies) Run(ctx context.Context) {
 	tick := time.NewTicker(dropsEvery)
 	defer tick.Stop()
 	counted := map[dropKind]uint64{}
+	var droppedRecords uint64
 	var untold []command.Attribute
 	for {
 		limited, cancel := context.WithTimeout(ctx, dropsEvery)
@@ -141,6 +142,10 @@ func (a *anomalies) Run(ctx context.Context) {
 		case x := <-raised:
 			untold = []command.Attribute{x}
 		case <-tick.C:
+			if n := a.d.paths.dropped(); n > droppedRecords {
+				a.observe(anomaly.DroppedRecords, a.d.name, n-droppedRecords)
+				droppedRecords = n
+			}
 			for kind, n := range a.d.net.drops() {
 				a.observe(kind.rule, kind.where, n-min(n, counted[kind])) // a socket that is opened anew counts from 0
 				counted[kind] = n

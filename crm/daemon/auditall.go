@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/audit/due"
 	"github.com/quorate/quorate/crm/daemon/peer"
 )
 
@@ -19,6 +20,10 @@ func (p *peerRequests) auditHere(ctx context.Context, query []byte) ([]byte, err
 	if s, err := p.d.loop.State(ctx, false); err == nil {
 		head := s.AuditHeads[p.d.name]
 		q.Known = audit.Head{Seq: head.Seq, Hash: head.Hash}
+		q.Due = nil
+		if q.Verify {
+			q.Due = due.Of(s, p.d.name, q.Since)
+		}
 	}
 	q.Node = p.d.name
 	query, err := json.Marshal(q)

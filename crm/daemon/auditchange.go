@@ -21,11 +21,8 @@ import (
 	"github.com/quorate/quorate/crm/verify"
 )
 
-// Bounds of what the record of a change shows. "crm diff" has all of a large one.
-const (
-	shownObjects = 50
-	shownBytes   = 16 << 10 // of before, and of after
-)
+// shownBytes bounds what the record of a change shows of before, and of after. "crm diff" has all of a large one.
+const shownBytes = 16 << 10
 
 // changeLog writes the audit records of what clients change: the intent before it takes effect, and then what came of it.
 type changeLog struct {
@@ -36,13 +33,19 @@ type changeLog struct {
 	agents   ttlCache[string, *agents.Metadata]
 }
 
-// begin records that an entry is about to be proposed, and returns the function that records the outcome. A disk that is full or hangs
-// holds nothing up: the change may be the one that saves the services.
-func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index uint64, refusal, err error)) {
+// begin records that an entry is about to be proposed, and returns the function that records the outcome. An entry
+// whose intent cannot be recorded is refused, unless it is urgent. own says that the node accepts it without the log.
+func (c *changeLog) begin(ctx context.Context, e *command.Entry, own bool) (end func(index uint64, refusal, err error), err error) {
 	data := map[string]any{"actor": e.Actor}
+	if own && e.Config != nil {
+		data["own"] = true
+	}
 	addWho(data, e.Who)
 	e.Audit(data)
-	if s, err := c.d.loop.State(ctx, false); err == nil && s.Document != nil {
+	s, err := c.d.loop.State(ctx, false)
+	if err != nil || s.Document == nil {
+		s = nil
+	} else {
 		if ids := affects(&s.Document.Config, e); len(ids) > 0 {
 			data["affects"] = ids
 		}
@@ -58,15 +61,18 @@ func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index
 	}
 	var intent map[string]any
 	if weighty(e) {
-		if intent = maps.Clone(data); !c.wasFutile(intent) {
-			ctx, cancel := context.WithTimeout(ctx, 2*audit.Patience)
-			defer cancel()
-			if head, err := c.d.client.Audit(ctx, "change-intent", intent, true); err != nil {
-				c.d.log.Error("a change is made before its audit record is on the disk", "error", err)
-			} else {
-				data["intent"] = head.Seq
-			}
-			c.d.copies.Wake()
+		intent = maps.Clone(data)
+	}
+	if weighty(e) && !c.wasFutile(intent) {
+		seq, err := writeIntent(ctx, c.write, intent, needsNoRecord(s, e))
+		c.d.copies.Wake()
+		if err != nil {
+			answered()
+			c.d.log.Error("audit log", "error", err)
+			return nil, err
+		}
+		if seq > 0 {
+			data["intent"] = seq
 		}
 	}
 	return func(index uint64, refusal, err error) {
@@ -92,6 +98,21 @@ func (c *changeLog) begin(ctx context.Context, e *command.Entry) (end func(index
 		}
 		c.futile.put(intentKey(intent), struct{}{}, time.Now(), repeatPause)
 		c.refused.note("change", e.Actor, cmp.Or(err, refusal).Error(), data)
+	}, nil
+}
+
+func (c *changeLog) write(ctx context.Context, intent map[string]any) (uint64, error) {
+	head, err := c.d.client.Audit(ctx, "change-intent", intent, true)
+	return head.Seq, err
+}
+
+// fenced records the fencings by this node that an entry has put into the history.
+func (c *changeLog) fenced(before, after *command.State) {
+	for i := len(after.Fencing) - 1; i >= 0 && after.Fencing[i].Index > before.Index; i-- {
+		// Entries are applied again after a restart.
+		if f := &after.Fencing[i]; f.By == c.d.name && f.Ended >= c.d.started.UnixMilli() {
+			go c.d.note("fence-end", map[string]any{"target": f.Target, "operation": f.Op, "devices": f.Device, "ok": f.OK, "reason": f.Reason, "index": f.Index})
+		}
 	}
 }
 
@@ -149,7 +170,7 @@ func beforeAndAfter(c *cib.Configuration, changes []cib.Change, metadata func(ag
 	private := verify.Suspected(func(agent string) (*agents.Metadata, error) { return metadata(agent), nil })
 	old, next := cib.NewSecrets(c, private), cib.NewSecrets(c, private, changes...)
 	var was, is []cibcrm.Item
-	for _, change := range changes[:min(len(changes), shownObjects)] {
+	for _, change := range command.Audited(changes) {
 		if o, found := cib.FindObject(c, change.Kind, change.ID); found {
 			was = append(was, masked(change.Kind, change.ID, o, old)...)
 		}

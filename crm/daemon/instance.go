@@ -164,6 +164,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.events.also = func(before, after *command.State, list []api.Event) {
 		d.timings.happened(before, after, list)
 		d.anomalies.happened(after, list)
+		d.changes.fenced(before, after)
 		if slices.ContainsFunc(list, func(e api.Event) bool {
 			return e.Node == d.name || e.Kind == api.EventNode || e.Kind == api.EventFencing
 		}) {
@@ -448,7 +449,7 @@ func (d *instance) publishKey(ctx context.Context) bool {
 
 // note writes an audit record. It does not wait for it.
 func (d *instance) note(event string, data map[string]any) {
-	if err := d.client.Note(event, data); err != nil {
+	if err := d.client.Note(event, audit.Fit(data)); err != nil {
 		d.log.Error("audit log", "event", event, "error", err)
 	}
 	d.copies.Wake()
@@ -520,7 +521,10 @@ func (d *instance) commit(ctx context.Context, e *command.Entry) (uint64, comman
 	if err := d.loop.awaitQuorum(ctx); err != nil {
 		return 0, command.Outcome{}, err
 	}
-	record := d.changes.begin(ctx, e)
+	record, err := d.changes.begin(ctx, e, false)
+	if err != nil {
+		return 0, command.Outcome{}, err
+	}
 	var index uint64
 	var out command.Outcome
 	giveBack, err := d.takeVote(ctx, e)

@@ -134,7 +134,10 @@ func (l *loop) ownWrite(ctx context.Context, e *command.Entry) (bool, error) {
 // writeOwn hands a write to the node's backlog, and records who made it.
 func (d *instance) writeOwn(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
 	l := d.loop
-	record := d.changes.begin(ctx, e)
+	record, err := d.changes.begin(ctx, e, true)
+	if err != nil {
+		return 0, command.Outcome{}, err
+	}
 	if e.Kind == command.KindAttributes {
 		defer l.attributes.joinAttribute()()
 	}

@@ -100,7 +100,11 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	// No run waits for the disk or fails with it: its record is queued, and its journal is in memory.
-	records := &audit.Queue{}
+	records := &audit.Queue{Dropping: func(total uint64) {
+		if err := p.setDropped(total); err != nil {
+			log.Error("audit log", "dropped", total, "error", err)
+		}
+	}}
 	launcher, err := subprocess.New(subprocess.Config{Journal: filepath.Join(p.Run, "runs"), FormerJournal: filepath.Join(p.runnerDir(), "runs"), CgroupName: p.group(), Asker: cred,
 		Asked: func(ref agents.Ref, program subprocess.Program, user *subprocess.Credential, o *subprocess.Outcome) {
 			uid := os.Geteuid()
@@ -134,6 +138,9 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	}
 	defer auditLog.Close()
 	records.Log = auditLog
+	if err := p.setDropped(0); err != nil {
+		return err
+	}
 	back.logTo(log.Named("watchdog"))
 	keeper := cfg.Watchdog.keeper(p, back, launcher, log.Named("watchdog"))
 	run, err := newRunner(p, cfg, launcher, records, keeper, log)

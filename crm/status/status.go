@@ -13,6 +13,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/policy/unpack"
@@ -144,7 +145,7 @@ func (p *printer) item(depth int, text string) {
 	if depth > 0 {
 		p.b.WriteString("* ")
 	}
-	p.b.WriteString(text)
+	p.b.WriteString(plain.Line(text))
 	p.b.WriteByte('\n')
 }
 

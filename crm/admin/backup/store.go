@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/base/bounded"
 )
 
 // Source hands a file of a backup to who reads it to its end.
@@ -75,7 +76,7 @@ func pipeBackup(ctx context.Context, program, name string, data io.Reader) error
 // All reads a file that is not of data, and so fits into memory.
 func (from Source) All(name string) (data []byte, err error) {
 	err = from(name, func(r io.Reader) (err error) {
-		data, err = io.ReadAll(io.LimitReader(r, maxSize))
+		data, err = bounded.ReadAll(r, maxSize)
 		return err
 	})
 	return data, err

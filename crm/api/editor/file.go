@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/base/atomicfile"
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 )
@@ -40,7 +41,7 @@ func (b *File) Load(context.Context) (*Snapshot, error) {
 	} else if st.Size() > maxFile {
 		return nil, fmt.Errorf("read the CIB: %s has %d bytes, at most %d", b.Path, st.Size(), maxFile)
 	}
-	data, err := os.ReadFile(b.Path)
+	data, err := bounded.ReadFile(b.Path, cibxml.MaxSize)
 	if err != nil {
 		return nil, fmt.Errorf("read the CIB: %w", err)
 	}

@@ -127,7 +127,7 @@ func (b *fakeBackend) Drill(context.Context, api.DrillRequest, string) (api.Dril
 func (b *fakeBackend) Clients() []api.Client { return nil }
 
 func (b *fakeBackend) Input(context.Context, string) (*api.DecisionInput, error) {
-	return &api.DecisionInput{}, nil
+	return &api.DecisionInput{Document: cibxml.Write(b.f.state.Document, cibxml.Options{})}, nil
 }
 
 func (b *fakeBackend) Trace(context.Context, string) (<-chan api.Traced, func(), error) {

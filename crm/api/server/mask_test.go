@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"net/http"
@@ -79,9 +78,6 @@ func markedFixture(t *testing.T) *fixture {
 	st.Pending, st.Orphans = []command.Pending{action}, []command.Pending{action}
 	st.Refusals = []command.Refusal{{Error: "a wrong value: password=MARK-refusal"}}
 	f.state = &st
-	f.s.cfg.Backend.Input = func(context.Context, string) (*api.DecisionInput, error) {
-		return &api.DecisionInput{Document: cibxml.Write(f.state.Document, cibxml.Options{})}, nil
-	}
 	return f
 }
 

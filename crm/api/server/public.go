@@ -97,7 +97,7 @@ func readStrictly(data []byte, v any) error {
 		err = errors.New("there is something behind the object")
 	}
 	if err != nil {
-		return &badRequest{errors.New(strings.TrimPrefix(err.Error(), "json: "))}
+		return errors.New(strings.TrimPrefix(err.Error(), "json: "))
 	}
 	return nil
 }

@@ -401,22 +401,19 @@ func write(w http.ResponseWriter, r *http.Request, v any) error {
 
 func read(r *http.Request, v any) error {
 	data, err := io.ReadAll(r.Body)
+	switch {
+	case err != nil:
+	case strings.HasPrefix(r.URL.Path, "/v2/"):
+		err = readStrictly(data, v)
+	case strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), api.CBOR): // RFC 9110, 8.3.1
+		err = cbor.Unmarshal(data, v)
+	default:
+		err = json.Unmarshal(data, v)
+	}
 	if err != nil {
 		return &badRequest{err}
 	}
-	if strings.HasPrefix(r.URL.Path, "/v2/") {
-		return readStrictly(data, v)
-	}
-	if strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), api.CBOR) { // RFC 9110, 8.3.1; package early relies on it
-		if err := cbor.Unmarshal(data, v); err != nil {
-			return &badRequest{err}
-		}
-		return nil
-	}
-	if err := json.Unmarshal(data, v); err != nil {
-		return &badRequest{err}
-	}
-	return nil
+	return checkTexts(v, api.MaxBody)
 }
 
 func (s *Server) state(w http.ResponseWriter, r *http.Request, id acl.Identity) error {
@@ -577,6 +574,9 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 		return 0, &badRequest{fmt.Errorf("entries of kind %d are made by the cluster itself", e.Kind)}
 	}
 	e.Guard = nil
+	if err := checkTexts(e, api.MaxValue); err != nil {
+		return 0, err
+	}
 	e.Who = &id // whatever the client says of itself
 	if err := s.unhide(ctx, id, e.Config); err != nil {
 		return 0, err

@@ -26,11 +26,12 @@ var (
 	FencingBurst     = Rule{"fencing-burst", 3, 10 * time.Minute, "fencings in"}
 	FlappingNode     = Rule{"flapping-node", 3, 30 * time.Minute, "departures of node"}
 	FlappingResource = Rule{"flapping-resource", 5, 10 * time.Minute, "failures of resource"}
+	DroppedRecords   = Rule{"dropped-records", 1, 10 * time.Minute, "audit records that could not be written on"}
 )
 
 // Rules lists them all.
 func Rules() []Rule {
-	return []Rule{BadSignatures, UnknownSources, Refusals, WrongTokens, FencingBurst, FlappingNode, FlappingResource}
+	return []Rule{BadSignatures, UnknownSources, Refusals, WrongTokens, FencingBurst, FlappingNode, FlappingResource, DroppedRecords}
 }
 
 const (

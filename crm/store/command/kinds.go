@@ -104,7 +104,7 @@ var Kinds = []KindInfo{
 		},
 		audit: func(e *Entry, data map[string]any) {
 			var names []string
-			for _, a := range e.Attributes[:min(len(e.Attributes), maxAudited)] {
+			for _, a := range audited(e.Attributes, func(a Attribute) bool { return acl.NodeOrders[a.Name] != "" }) {
 				names = append(names, a.Node+"/"+a.Name)
 			}
 			data["names"] = names
@@ -276,10 +276,27 @@ func (e *Entry) Audit(data map[string]any) {
 	}
 }
 
+// Audited chooses the changes that an audit record shows. Those of access rules come first, so that many others cannot hide them.
+func Audited(changes []cib.Change) []cib.Change {
+	return audited(changes, func(c cib.Change) bool { return isAccess(c.Kind) })
+}
+
+// audited returns at most maxAudited elements, the weighty ones first.
+func audited[T any](list []T, weighty func(T) bool) (out []T) {
+	for _, first := range [...]bool{true, false} {
+		for _, x := range list {
+			if weighty(x) == first && len(out) < maxAudited {
+				out = append(out, x)
+			}
+		}
+	}
+	return out
+}
+
 func auditConfig(e *Entry, data map[string]any) {
 	var keys []string
-	for i := range e.Config.Changes[:min(len(e.Config.Changes), maxAudited)] {
-		keys = append(keys, e.Config.Changes[i].Key())
+	for _, c := range Audited(e.Config.Changes) {
+		keys = append(keys, c.Key())
 	}
 	data["objects"], data["changes"], data["message"] = keys, len(e.Config.Changes), e.Config.Message
 	var secrets []string

@@ -4,7 +4,12 @@ package compat
 
 import (
 	"io"
+	"os"
 	"path/filepath"
+
+	"golang.org/x/term"
+
+	"github.com/quorate/quorate/crm/base/plain"
 )
 
 // IO is where a tool reads and writes.
@@ -47,8 +52,23 @@ var tools = map[string]tool{
 
 // Lookup returns the tool that goes by the base name of argv0.
 func Lookup(argv0 string) (func(io IO, args []string) int, bool) {
-	t, ok := tools[filepath.Base(argv0)]
-	return t, ok
+	name := filepath.Base(argv0)
+	t, ok := tools[name]
+	if !ok || name == "crm_mon" { // it draws on the terminal, and escapes its lines itself
+		return t, ok
+	}
+	return func(stdio IO, args []string) int {
+		stdio.Out, stdio.Err = guarded(stdio.Out), guarded(stdio.Err)
+		return t(stdio, args)
+	}, true
+}
+
+// guarded keeps what users have written from acting on a terminal. Agents and scripts get it as it is.
+func guarded(w io.Writer) io.Writer {
+	if f, ok := w.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		return plain.Writer{To: w}
+	}
+	return w
 }
 
 // Names lists the names of all tools.

@@ -5,9 +5,9 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 )
@@ -31,7 +31,7 @@ func (s *diffSource) read(f *frame) (*xmltree.Element, error) {
 	case s.file == "-":
 		data, err = io.ReadAll(io.LimitReader(f.io.In, xmltree.MaxSize+1))
 	case s.file != "":
-		data, err = os.ReadFile(s.file)
+		data, err = bounded.ReadFile(s.file, xmltree.MaxSize)
 	}
 	if err == nil {
 		data, err = cib.DecodeText(data)

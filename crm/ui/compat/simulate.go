@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -191,7 +192,7 @@ func (s *simulation) load(in io.Reader) (*cib.Document, error) {
 	case s.o.file != "":
 		data, err = readDocument(s.o.file)
 	default:
-		if data, err = io.ReadAll(io.LimitReader(in, maxDocument)); err == nil {
+		if data, err = bounded.ReadAll(in, maxDocument); err == nil {
 			data, err = cib.Unpack(data, maxDocument)
 		}
 	}
@@ -210,12 +211,7 @@ func (s *simulation) load(in io.Reader) (*cib.Document, error) {
 
 // readDocument reads a file, compressed or not.
 func readDocument(name string) ([]byte, error) {
-	if st, err := os.Stat(name); err != nil {
-		return nil, err
-	} else if st.Size() > maxDocument {
-		return nil, fmt.Errorf("%s has %d bytes, at most %d can be read", name, st.Size(), maxDocument)
-	}
-	data, err := os.ReadFile(name)
+	data, err := bounded.ReadFile(name, maxDocument)
 	if err != nil {
 		return nil, err
 	}

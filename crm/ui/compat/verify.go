@@ -2,10 +2,10 @@ package compat
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"time"
 
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"
@@ -58,7 +58,7 @@ func verifyInput(stdio IO, source, argument string) ([]byte, error) {
 		}
 		return data, nil
 	case "pipe":
-		return io.ReadAll(io.LimitReader(stdio.In, xmltree.MaxSize))
+		return bounded.ReadAll(stdio.In, xmltree.MaxSize)
 	}
 	return []byte(argument), nil
 }
@@ -208,7 +208,7 @@ func checkRules(o *output, stdio IO, ids []string, date, xmlText string) error {
 	case "":
 		data, err = liveCIB()
 	case "-":
-		data, err = io.ReadAll(io.LimitReader(stdio.In, xmltree.MaxSize))
+		data, err = bounded.ReadAll(stdio.In, xmltree.MaxSize)
 	default:
 		data = []byte(xmlText)
 	}

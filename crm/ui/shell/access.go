@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/base/bounded"
 )
 
 func accessLevel() *level {
@@ -47,7 +48,7 @@ func (s *Shell) cmdAccessIssue(c *call) error {
 			req.Days = n
 			continue
 		}
-		data, err := os.ReadFile(value)
+		data, err := bounded.ReadFile(value, bounded.Small)
 		if err != nil {
 			return err
 		}

@@ -322,7 +322,7 @@ func (s *Shell) cmdExport(c *call) error {
 		text = string(data)
 	}
 	if name == "-" {
-		_, err := io.WriteString(s.out, text)
+		_, err := io.WriteString(s.exact(), text)
 		return err
 	}
 	return writeNew(name, text)

@@ -58,7 +58,7 @@ func (s *Shell) attributeCommand(c *call, o *attributeOwner, args []string) erro
 		if o.show != nil {
 			o.show(name, v)
 		} else {
-			s.printf("%s\n", v)
+			s.printExact(v)
 		}
 		return nil
 	}

@@ -15,13 +15,14 @@ import (
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/audit/due"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
 func auditLevel() *level {
 	return &level{name: "audit", help: "The audit log of this node: every change, agent run, fencing, join and refusal, in a hash chain.", commands: []*row{
-		{name: "verify", args: "[--all | --dir FOLDER [--until TIME]] [--pruned]", json: true, example: "crm audit verify", help: "check the chain, the signatures, and the newest record that the cluster knows", run: (*Shell).cmdAuditVerify},
+		{name: "verify", args: "[--all | --dir FOLDER [--until TIME]] [--pruned] [--since TIME]", json: true, example: "crm audit verify", help: "check the chain, the signatures, the newest record that the cluster knows, and that each revision and fencing (from --since on) has its record", run: (*Shell).cmdAuditVerify},
 		{name: "show", args: "[--last N] [--event NAME] [--resource NAME] [--since TIME] [--until TIME] [--all | --dir FOLDER]", json: true, example: "crm audit show --all --since 24h --resource web",
 			help: "list records, oldest first", run: (*Shell).cmdAuditShow},
 		{name: "forward", args: "[--once] [--dir FOLDER] TARGET...", example: "crm audit forward journald syslog+tls://logs.example.com", help: "send all records to journald, auditd, syslog, Graylog, OpenTelemetry or files, and go on as they come; a receiver that is down misses none", run: (*Shell).cmdAuditForward},
@@ -180,10 +181,12 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 	expect := audit.Expect{Pruned: q.pruned}
 	var compared string
 	if !q.elsewhere {
-		compared = s.auditHead(c.ctx, &expect)
+		compared = s.auditHead(c.ctx, &expect, q.Since)
 	}
 	rep, err := audit.Verify(q.dir, expect)
 	switch {
+	case errors.Is(err, fs.ErrPermission) && !q.elsewhere: // an auditor asks the daemons
+		return s.verifyAll(c, q)
 	case err != nil:
 	case rep.Records == 0:
 		err = &audit.BadRecord{Seq: 1, Reason: "missing: there is no record at all"}
@@ -193,10 +196,14 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 		err = s.contradicted(c.ctx)
 	}
 	var bad *audit.BadRecord
-	if v := (auditView{Records: rep.Records, Files: rep.Files, First: rep.First.Seq, Last: rep.Last.Seq, Signed: rep.Signed, Recovered: rep.Recovered, Compared: compared}); q.json && (err == nil || errors.As(err, &bad)) {
+	var missing []string
+	for _, x := range rep.Missing {
+		missing = append(missing, "there is no record of "+x.String())
+	}
+	if v := (auditView{Missing: missing, Dropped: rep.Dropped, Records: rep.Records, Files: rep.Files, First: rep.First.Seq, Last: rep.Last.Seq, Signed: rep.Signed, Recovered: rep.Recovered, Compared: compared}); q.json && (err == nil || errors.As(err, &bad)) {
 		v.Intact = err == nil
 		if err := s.printJSON(v); err != nil || v.Intact {
-			return err
+			return cmp.Or(err, unrecorded(missing))
 		}
 	}
 	if errors.As(err, &bad) {
@@ -217,12 +224,23 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 	if rep.Recovered > 0 {
 		s.printf("After crashes, %d torn records were marked.\n", rep.Recovered)
 	}
+	if rep.Dropped > 0 {
+		s.printf("The log says that %s could not be written.\n", number(int(rep.Dropped), "record"))
+	}
 	s.printf("%s\n", compared)
-	return nil
+	return unrecorded(missing)
+}
+
+// unrecorded is the error for revisions and fencings that have no record; nil for none.
+func unrecorded(missing []string) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	return coded("unhealthy", errors.New(strings.Join(missing, "\n")), "\"crm diff REVISION\" and \"crm fence history\" show them; once they are explained, --since TIME leaves them out")
 }
 
 // auditHead asks the cluster for the newest record that it knows of this node's log, and says what it got.
-func (s *Shell) auditHead(ctx context.Context, expect *audit.Expect) string {
+func (s *Shell) auditHead(ctx context.Context, expect *audit.Expect, since time.Time) string {
 	cl, err := s.live()
 	if err != nil {
 		return "Not compared with the cluster: " + err.Error()
@@ -237,6 +255,8 @@ func (s *Shell) auditHead(ctx context.Context, expect *audit.Expect) string {
 	if err != nil {
 		return "Not compared with the cluster: " + err.Error()
 	}
+	// What another node may have recorded is for --all to find.
+	expect.Due = slices.DeleteFunc(due.Of(st, l.Node, since), func(x audit.Due) bool { return x.Anywhere && len(st.Members) > 1 })
 	head, ok := st.AuditHeads[l.Node]
 	if !ok {
 		return "Not compared with the cluster: it knows no record of " + l.Node + " yet."
@@ -269,7 +289,7 @@ func (s *Shell) cmdAuditShow(c *call) error {
 			line = q.line(&r)
 		}
 		if q.Last == 0 {
-			s.printf("%s\n", line)
+			s.printExact(line)
 			return c.ctx.Err()
 		}
 		keep(line)
@@ -279,7 +299,7 @@ func (s *Shell) cmdAuditShow(c *call) error {
 		return auditError(q.dir, err)
 	}
 	for _, line := range lines {
-		s.printf("%s\n", line)
+		s.printExact(line)
 	}
 	if skipped > 0 {
 		s.warn("%d lines are no whole records; \"crm audit verify\" says which", skipped)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/crm/admin/auditproof"
 	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/audit/due"
 )
 
 // allTime bounds the question to all nodes: each may have a long log to read.
@@ -154,5 +155,5 @@ func (s *Shell) verifyAll(c *call, q *auditQuery) error {
 	if len(unchecked) > 0 {
 		return failf("unhealthy", "neither the audit log of %s nor a copy of it could be checked: run \"crm audit verify\" there", strings.Join(unchecked, ", "))
 	}
-	return nil
+	return unrecorded(due.Lacking(st, list))
 }

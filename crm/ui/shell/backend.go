@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
@@ -190,9 +192,7 @@ func (s *Shell) change(ctx context.Context, message string, edit func(doc *cib.D
 
 // changeOne is change for an edit that reads and changes the object of the scope only.
 func (s *Shell) changeOne(ctx context.Context, scope client.Scope, message string, edit func(doc *cib.Document) error) error {
-	if s.opts.message != "" {
-		message = s.opts.message
-	}
+	message = cmp.Or(s.opts.message, agents.Head(message, api.MaxReason)) // it may repeat a long command
 	if _, err := editor.Change(ctx, s.connect(), editor.Options{Message: message, Force: s.opts.force, Scope: scope}, edit); err != nil {
 		return explain(err)
 	}

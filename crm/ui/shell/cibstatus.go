@@ -229,7 +229,7 @@ func (s *Shell) cmdPretendShow(c *call) error {
 	}
 	doc := *snap.Doc
 	doc.Config = cib.Configuration{}
-	_, err = s.out.Write(cibxml.Write(&doc, cibxml.Options{}))
+	_, err = s.exact().Write(cibxml.Write(&doc, cibxml.Options{}))
 	return err
 }
 

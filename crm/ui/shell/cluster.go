@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"
@@ -668,6 +669,7 @@ func (s *Shell) table(rows [][]string) {
 	var width []int
 	for _, r := range rows {
 		for i, cell := range r {
+			cell = plain.Line(cell)
 			if i == len(width) {
 				width = append(width, 0)
 			}
@@ -677,6 +679,7 @@ func (s *Shell) table(rows [][]string) {
 	for _, r := range rows {
 		var b strings.Builder
 		for i, cell := range r {
+			cell = plain.Line(cell)
 			b.WriteString(cell)
 			if i < len(r)-1 {
 				b.WriteString(strings.Repeat(" ", width[i]-len([]rune(cell))+2))

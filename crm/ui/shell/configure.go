@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/base/bounded"
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/cib/cibtoml"
@@ -367,7 +369,7 @@ func (s *Shell) cmdShow(c *call) error {
 		return err
 	}
 	if len(c.args) == 1 && c.args[0] == "xml" {
-		_, err := s.out.Write(cibxml.Write(w.doc, cibxml.Options{NoStatus: true}))
+		_, err := s.exact().Write(cibxml.Write(w.doc, cibxml.Options{NoStatus: true}))
 		return err
 	}
 	if len(c.args) == 1 && c.args[0] == "toml" {
@@ -375,7 +377,7 @@ func (s *Shell) cmdShow(c *call) error {
 		if err != nil {
 			return err
 		}
-		_, err = s.out.Write(data)
+		_, err = s.exact().Write(data)
 		return err
 	}
 	items, err := s.filterItems(w, c.args, cibcrm.PrintOptions{Obscure: obscured, Field: true})
@@ -387,7 +389,7 @@ func (s *Shell) cmdShow(c *call) error {
 		if err != nil {
 			return err
 		}
-		_, err = s.out.Write(cibxml.Write(doc, cibxml.Options{NoStatus: true}))
+		_, err = s.exact().Write(cibxml.Write(doc, cibxml.Options{NoStatus: true}))
 		return err
 	}
 	s.printItems(items)
@@ -421,7 +423,10 @@ func only(doc *cib.Document, items []cibcrm.Item) (*cib.Document, error) {
 func (s *Shell) printItems(items []cibcrm.Item) {
 	var b strings.Builder
 	for _, it := range items {
-		text := it.Text
+		text := plain.Text(it.Text)
+		if text != it.Text {
+			s.warn("%s has control characters, which are shown as \\uXXXX; \"configure save\" writes them as they are", it.ID)
+		}
 		if s.colours() {
 			text = coloured(text)
 		}
@@ -706,25 +711,21 @@ func (w *workArea) applyAll(list []*cibcrm.Statement) error {
 const maxInput = 512 << 20
 
 // readInput reads a file, or what is left of the input for "-".
-func (s *Shell) readInput(name string) ([]byte, error) {
-	if name == "-" {
-		in := s.cfg.In
-		if s.in != nil {
-			in = s.in
-		}
-		return io.ReadAll(io.LimitReader(in, maxInput))
-	}
-	if strings.Contains(name, "://") {
+func (s *Shell) readInput(name string) (data []byte, err error) {
+	switch {
+	case name == "-" && s.in != nil:
+		data, err = bounded.ReadAll(s.in, maxInput)
+	case name == "-":
+		data, err = bounded.ReadAll(s.cfg.In, maxInput)
+	case strings.Contains(name, "://"):
 		return nil, failf("bad-file", "%s: only files are read; fetch it first", name)
+	default:
+		data, err = bounded.ReadFile(name, maxInput)
 	}
-	st, err := os.Stat(name)
-	if err != nil {
-		return nil, err
+	if errors.Is(err, bounded.ErrTooLarge) {
+		return nil, failf("too-large", "%w", err)
 	}
-	if st.Size() > maxInput {
-		return nil, failf("too-large", "%s has %d bytes, at most %d are read", name, st.Size(), maxInput)
-	}
-	return os.ReadFile(name)
+	return data, err
 }
 
 // readText is readInput for text that people write: saved by any editor, and with something in it.
@@ -780,7 +781,7 @@ func (s *Shell) cmdSave(c *call) error {
 		}
 	}
 	if name == "-" {
-		_, err := io.WriteString(s.out, text)
+		_, err := io.WriteString(s.exact(), text)
 		return err
 	}
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
@@ -923,7 +924,7 @@ func (s *Shell) cmdGetProperty(c *call) error {
 				v = "true"
 			}
 		}
-		s.printf("%s\n", v)
+		s.printExact(v)
 	}
 	return nil
 }

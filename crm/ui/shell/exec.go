@@ -43,15 +43,15 @@ func runMetadata(ctx context.Context, root, file string) ([]byte, error) {
 	name := filepath.Base(file)
 	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", "OCF_ROOT=" + root, "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1",
 		"OCF_RESOURCE_TYPE=" + name, "OCF_RESOURCE_INSTANCE=" + name, "OCF_RESOURCE_PROVIDER=" + filepath.Base(filepath.Dir(file))}
-	out, err := bounded(cmd)
+	out, err := boundedOutput(cmd)
 	if err != nil {
 		return nil, failf("agent-failed", "metadata of %s: %w", file, err)
 	}
 	return out, nil
 }
 
-// bounded runs a program in a process group of its own and returns its bounded output.
-func bounded(cmd *exec.Cmd) ([]byte, error) {
+// boundedOutput runs a program in a process group of its own and returns its bounded output.
+func boundedOutput(cmd *exec.Cmd) ([]byte, error) {
 	var out limited
 	cmd.Stdout = &out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -83,7 +83,7 @@ func (s *Shell) runFilter(ctx context.Context, program, text string) (string, er
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", program)
 	cmd.Stdin = strings.NewReader(text)
 	cmd.Stderr = s.err
-	out, err := bounded(cmd)
+	out, err := boundedOutput(cmd)
 	if err != nil {
 		return "", failf("program-failed", "filter %q: %w", program, err)
 	}
@@ -137,7 +137,7 @@ func (s *Shell) runEditor(ctx context.Context, text string) (string, error) {
 func runDot(ctx context.Context, graph, format, file string) error {
 	cmd := exec.CommandContext(ctx, "dot", "-T"+format, "-o", file)
 	cmd.Stdin = strings.NewReader(graph)
-	if _, err := bounded(cmd); err != nil {
+	if _, err := boundedOutput(cmd); err != nil {
 		return failf("program-failed", "dot -T%s: %w (is graphviz installed?)", format, err)
 	}
 	return nil
@@ -166,7 +166,7 @@ func lastWords(ctx context.Context) (why string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, metadataTime)
 	defer cancel()
-	out, err := bounded(exec.CommandContext(ctx, program, "--no-pager", "-q", "-o", "cat", "-u", "quorated", "-n", "10")) // with --since it would be the first ten
+	out, err := boundedOutput(exec.CommandContext(ctx, program, "--no-pager", "-q", "-o", "cat", "-u", "quorated", "-n", "10")) // with --since it would be the first ten
 	if err != nil {
 		return ""
 	}
@@ -198,7 +198,7 @@ func journal(ctx context.Context, from, to time.Time) ([]byte, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*metadataTime)
 	defer cancel()
-	out, err := bounded(exec.CommandContext(ctx, program, args...))
+	out, err := boundedOutput(exec.CommandContext(ctx, program, args...))
 	if err != nil {
 		return nil, failf("program-failed", "journalctl: %w", err)
 	}

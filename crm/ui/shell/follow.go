@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/base/plain"
 )
 
 // cmdFollow prints events until it is interrupted or the stream breaks.
@@ -40,9 +41,9 @@ func (s *Shell) cmdFollow(c *call) error {
 	}
 	err = cl.Events(c.ctx, f, func(e api.Event) error {
 		if c.json { // one on each line, as it comes
-			return json.NewEncoder(s.out).Encode(e)
+			return json.NewEncoder(s.exact()).Encode(e)
 		}
-		s.printf("%s %d %s\n", time.Now().Format(time.TimeOnly), e.Index, e.Text)
+		s.printf("%s %d %s\n", time.Now().Format(time.TimeOnly), e.Index, plain.Line(e.Text))
 		return nil
 	})
 	if c.ctx.Err() != nil {

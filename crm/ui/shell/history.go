@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 )
 
@@ -109,7 +110,7 @@ func (s *Shell) printEvents(c *call, list []event) error {
 		return s.printJSON(out)
 	}
 	for _, e := range list {
-		s.printf("%s %s\n", time.UnixMilli(e.at).Format(time.DateTime), strings.TrimSpace(e.text))
+		s.printf("%s %s\n", time.UnixMilli(e.at).Format(time.DateTime), plain.Line(strings.TrimSpace(e.text)))
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/policy/model"
@@ -135,7 +136,7 @@ func (s *Shell) cmdNodeUtilization(c *call) error {
 
 // showNodeValue prints a value of a node as scripts expect it.
 func (s *Shell) showNodeValue(name, value string) {
-	s.printf("scope=nodes  name=%s value=%s\n", name, value)
+	s.printf("scope=nodes  name=%s value=%s\n", name, plain.Line(value))
 }
 
 func (s *Shell) cmdStatusAttr(c *call) error {
@@ -330,7 +331,7 @@ func (s *Shell) showNode(n *model.Node) {
 	var pairs []string
 	for i := range n.Config.Attributes {
 		for _, p := range n.Config.Attributes[i].Pairs {
-			pairs = append(pairs, p.Name+"="+p.Value)
+			pairs = append(pairs, plain.Line(p.Name+"="+p.Value))
 		}
 	}
 	if len(pairs) > 0 {

@@ -127,14 +127,16 @@ type (
 		Relied       bool   `json:"relied"`                 // its services start elsewhere after that
 	}
 	auditView struct {
-		Intact    bool   `json:"intact"` // each record is as it was written
-		Records   uint64 `json:"records"`
-		Files     int    `json:"files"`
-		First     uint64 `json:"first"`
-		Last      uint64 `json:"last"`
-		Signed    uint64 `json:"signed"` // up to which record
-		Recovered int    `json:"recovered"`
-		Compared  string `json:"compared"` // with what the cluster knows of it
+		Intact    bool     `json:"intact"` // each record is as it was written
+		Records   uint64   `json:"records"`
+		Files     int      `json:"files"`
+		First     uint64   `json:"first"`
+		Last      uint64   `json:"last"`
+		Signed    uint64   `json:"signed"` // up to which record
+		Recovered int      `json:"recovered"`
+		Compared  string   `json:"compared"`          // with what the cluster knows of it
+		Dropped   uint64   `json:"dropped,omitempty"` // records that the log says it could not write
+		Missing   []string `json:"missing,omitempty"` // revisions and fencings that have no record
 	}
 	auditSummary struct {
 		From    time.Time `json:"from,omitzero"`

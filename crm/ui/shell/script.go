@@ -198,7 +198,7 @@ func (s *Shell) cmdScriptJSON(c *call) error {
 		Value    string `json:"value,omitempty"`
 		Example  string `json:"example,omitempty"`
 	}
-	enc := json.NewEncoder(s.out)
+	enc := json.NewEncoder(s.exact())
 	switch command {
 	case "list":
 		for i := range recipes {

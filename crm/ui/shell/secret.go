@@ -205,7 +205,7 @@ func (s *Shell) cmdResourceSecret(c *call) error {
 		if !strings.HasPrefix(value, "ref:") {
 			return literal
 		}
-		s.printf("%s\n", value)
+		s.printExact(string(value))
 		return nil
 	case "check":
 		if !strings.HasPrefix(value, "ref:") {

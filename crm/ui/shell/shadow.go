@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 )
@@ -383,7 +384,7 @@ func (s *Shell) committed(name string) error {
 	if err != nil {
 		return err
 	}
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, maxInput)
 	if err != nil {
 		return err
 	}

@@ -11,9 +11,13 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/term"
+
 	"github.com/quorate/quorate/crm/api/client"
 	remoteclient "github.com/quorate/quorate/crm/api/client/remote"
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/base/bounded"
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
@@ -236,7 +240,7 @@ func (s *Shell) printError(err error) (named bool) {
 		}
 		var h *hinted
 		if errors.As(err, &h) && h.err == error(many) && h.hint != "" {
-			fmt.Fprint(s.err, h.line())
+			_, _ = fmt.Fprint(s.err, plain.Text(h.line()))
 			return true
 		}
 		return named || len(many.errs) == 0 // an empty list is an exit code, with nothing to explain
@@ -245,24 +249,38 @@ func (s *Shell) printError(err error) (named bool) {
 	if s.line > 0 && s.file != "" {
 		where = fmt.Sprintf("%s:%d: ", s.file, s.line)
 	}
-	fmt.Fprintf(s.err, "ERROR: %s%s\n", where, err.Error())
+	_, _ = fmt.Fprintf(plain.Writer{To: s.err}, "ERROR: %s%s\n", where, err.Error())
 	var h *hinted
 	if errors.As(err, &h) && h.hint != "" {
-		fmt.Fprint(s.err, h.line())
+		_, _ = fmt.Fprint(s.err, plain.Text(h.line()))
 		return true
 	}
 	return false
 }
 
 func (s *Shell) warn(format string, args ...any) {
-	fmt.Fprintf(s.err, "WARNING: "+format+"\n", args...)
+	_, _ = fmt.Fprintf(plain.Writer{To: s.err}, "WARNING: "+format+"\n", args...)
 }
 
 func (s *Shell) info(format string, args ...any) {
-	fmt.Fprintf(s.out, "INFO: "+format+"\n", args...)
+	s.printf("INFO: "+format+"\n", args...)
 }
 
-func (s *Shell) printf(format string, args ...any) { fmt.Fprintf(s.out, format, args...) }
+// printf prints for people. Whatever users have written among it cannot act on the terminal.
+func (s *Shell) printf(format string, args ...any) {
+	_, _ = fmt.Fprintf(plain.Writer{To: s.out}, format, args...)
+}
+
+// exact is where values and documents go that programs read: they get them as they are.
+func (s *Shell) exact() io.Writer {
+	if f, ok := s.out.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
+		return plain.Writer{To: s.out}
+	}
+	return s.out
+}
+
+// printExact prints one such value as a line.
+func (s *Shell) printExact(value string) { _, _ = fmt.Fprintln(s.exact(), value) }
 
 // errorList is several errors, each worth a line.
 type errorList struct{ errs []error }
@@ -389,7 +407,7 @@ func (s *Shell) decodeInput() error {
 	head, _ := s.in.Peek(2) // shorter at the end of the input
 	switch {
 	case len(head) == 2 && (head[0] == 0xff && head[1] == 0xfe || head[0] == 0xfe && head[1] == 0xff || head[1] == 0 || head[0] == 0):
-		data, err := io.ReadAll(io.LimitReader(s.in, maxInput))
+		data, err := bounded.ReadAll(s.in, maxInput)
 		if err != nil {
 			return fmt.Errorf("read commands: %w", err)
 		}

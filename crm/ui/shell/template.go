@@ -9,6 +9,7 @@ import (
 	"strings"
 	"text/template"
 
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 )
@@ -250,7 +251,7 @@ func (s *Shell) config(name string) (*filled, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, maxInput)
 	if err != nil {
 		list := s.configFiles()
 		return nil, failf("bad-template", "there is no filled-in template %s; there are %s", name, orNone(strings.Join(list, ", ")))

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/ui/compat"
 )
@@ -145,7 +146,7 @@ func fileSum(name string) (string, error) {
 
 // checkSignature checks the Ed25519 signature of data with a public key as "openssl pkey -pubout" writes it.
 func checkSignature(data []byte, sigFile, keyFile string) error {
-	text, err := os.ReadFile(keyFile)
+	text, err := bounded.ReadFile(keyFile, bounded.Small)
 	if err != nil {
 		return err
 	}
@@ -155,7 +156,7 @@ func checkSignature(data []byte, sigFile, keyFile string) error {
 	if block == nil || len(block.Bytes) != len(prefix)+ed25519.PublicKeySize || string(block.Bytes[:len(prefix)]) != prefix {
 		return failf("bad-file", "%s is no public Ed25519 key in PEM", keyFile)
 	}
-	sig, err := os.ReadFile(sigFile)
+	sig, err := bounded.ReadFile(sigFile, bounded.Small)
 	if err != nil {
 		return failf("bad-signature", "the list of files is not signed: %w", err)
 	}

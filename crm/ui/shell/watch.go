@@ -14,6 +14,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -38,7 +39,7 @@ func (s *Shell) watch(c *call, r *statusRequest) error {
 		}
 		before = nil
 		// In reverse, over the first lines: what is below them stays to be read.
-		old := wrap("WHAT YOU SEE MAY BE OLD: "+strings.TrimSpace(err.Error()), r.width, 0)
+		old := wrap("WHAT YOU SEE MAY BE OLD: "+plain.Line(strings.TrimSpace(err.Error())), r.width, 0)
 		if _, err := fmt.Fprintf(s.out, "\x1b[H\x1b[7m\x1b[2K%s\x1b[0m\n", strings.ReplaceAll(old, "\n", "\n\x1b[2K")); err != nil {
 			return err
 		}
@@ -69,7 +70,7 @@ func (s *Shell) watch(c *call, r *statusRequest) error {
 			}
 		} else if before != nil {
 			for _, e := range api.Diff(before, st) {
-				changed = append(changed, time.Now().Format(time.TimeOnly)+" "+e.Text)
+				changed = append(changed, time.Now().Format(time.TimeOnly)+" "+plain.Line(e.Text))
 			}
 			changed = changed[max(0, len(changed)-shownChanges):]
 		}

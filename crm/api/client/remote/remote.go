@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/transport/keyring"
 )
 
@@ -65,7 +66,7 @@ func Dialer(host, file string) (func(ctx context.Context) (net.Conn, error), err
 	if info.Mode().Perm()&0o077 != 0 {
 		return nil, fmt.Errorf("%s has the mode %04o: others can read your key; use chmod 600", file, info.Mode().Perm())
 	}
-	data, err := os.ReadFile(file)
+	data, err := bounded.ReadFile(file, bounded.Small)
 	if err != nil {
 		return nil, err
 	}
