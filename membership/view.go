@@ -2,6 +2,7 @@ package membership
 
 import (
 	"slices"
+	"time"
 )
 
 // View returns what this node sees now. The value shares nothing with the Core.
@@ -73,4 +74,12 @@ func (c *Core) Route(id NodeID) (LinkID, bool) {
 		return p.route, p.hasRoute
 	}
 	return 0, false
+}
+
+// RoundTrip returns the smoothed round trip to a peer on the link in use; 0 when none was measured.
+func (c *Core) RoundTrip(id NodeID) time.Duration {
+	if p := c.peer(id); p != nil && p.hasRoute {
+		return p.links[p.route].link.Quality().RTT
+	}
+	return 0
 }

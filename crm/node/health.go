@@ -11,13 +11,14 @@ import (
 const (
 	// storagePatience is how long a save may take until a leader hands over: others can work meanwhile.
 	storagePatience = 2 * time.Second
-	// slowSave and slowTick are what counts as slow; a leader with slowEvents of them within slowWindow hands over, but not earlier
-	// than leadAtLeast after it was elected: where all machines are slow nobody is better.
-	slowSave    = 500 * time.Millisecond
-	slowTick    = 200 * time.Millisecond
-	slowEvents  = 8
-	slowWindow  = 10 * time.Second
-	leadAtLeast = 30 * time.Second
+	// slowSave and slowTick are what counts as slow. A leader with slowSavesInRow such saves, or slowEvents such ticks within
+	// slowWindow, hands over to a better node, but not earlier than leadAtLeast after it was elected.
+	slowSavesInRow = 3
+	slowSave       = 500 * time.Millisecond
+	slowTick       = 200 * time.Millisecond
+	slowEvents     = 8
+	slowWindow     = 10 * time.Second
+	leadAtLeast    = 30 * time.Second
 )
 
 // health is what a node notices of its own machine. It needs no disk for that.
@@ -27,6 +28,11 @@ type health struct {
 	slow    []membership.Instant
 	leading membership.Instant // since when; 0 = it does not lead
 	told    bool               // the others are told that the storage does not answer
+
+	// lastSave is how long the newest save took, and savedAt when it ended. slowSaves counts the slow ones in a row up to it.
+	lastSave  time.Duration
+	savedAt   membership.Instant
+	slowSaves int
 }
 
 // StorageSilent is for how long the storage owes an answer to a save; 0 = it owes none. Whoever guards this node from outside, such as a
@@ -48,10 +54,31 @@ func (h *health) saves(now membership.Instant) { h.saving = max(now, 1) }
 
 // saved notes that a save has ended.
 func (h *health) saved(now membership.Instant) {
-	if h.saving != 0 && now.Sub(h.saving) >= slowSave {
-		h.isSlow(now)
-	}
+	h.lastSave, h.savedAt = now.Sub(h.saving), now
 	h.saving = 0
+	if h.lastSave < slowSave {
+		h.slowSaves = 0
+		return
+	}
+	h.slowSaves++
+}
+
+// saveMemory is how long the newest save stands for the speed of the disk.
+const saveMemory = time.Minute
+
+// ownReport says how slow this node is.
+func (n *Node) ownReport() report {
+	h := &n.health
+	r := report{save: n.StorageSilent()}
+	if n.now < h.savedAt.Add(saveMemory) {
+		r.save = max(r.save, h.lastSave)
+	}
+	if r.save < slowSave {
+		r.save = 0
+	}
+	r.slowDisk = r.save >= storagePatience || r.save > 0 && h.slowSaves >= slowSavesInRow
+	r.starved = len(h.slow) >= slowEvents && n.now.Sub(h.slow[0]) < slowWindow
+	return r
 }
 
 // ticked notes a call of Tick.
@@ -69,7 +96,7 @@ func (h *health) isSlow(now membership.Instant) {
 	h.slow = append(h.slow, now)
 }
 
-// examine lets a leader whose machine is slow hand over to another voter, and tells when the storage stops or begins to answer.
+// examine lets a leader whose machine is slow hand over to a better voter, and tells when the storage stops or begins to answer.
 func (n *Node) examine() {
 	h := &n.health
 	if stalled := n.storageStalled(); stalled != h.told {
@@ -88,10 +115,13 @@ func (n *Node) examine() {
 	if h.leading == 0 {
 		h.leading = max(n.now, 1)
 	}
-	often := len(h.slow) >= slowEvents && n.now.Sub(h.slow[0]) < slowWindow && n.now >= h.leading.Add(leadAtLeast)
-	if (often || n.StorageSilent() >= storagePatience) && n.mem.handOver() {
-		n.note(Warn, "this machine is slow: another node is to lead", "save under way for", n.StorageSilent().Round(time.Millisecond), "slow steps", len(h.slow))
-		h.slow = h.slow[:0]
+	own := n.ownReport()
+	often := (own.slowDisk || own.starved) && n.now >= h.leading.Add(leadAtLeast)
+	if !often && n.StorageSilent() < storagePatience || n.mem.justAsked() {
+		return
+	}
+	if to := n.betterLeader(); to != 0 && n.mem.transfer(to) {
+		n.note(Warn, "this machine is slow: another node is to lead", "to", n.nameOf(to), "save", own.save.Round(time.Millisecond), "starved", own.starved)
 	}
 }
 
@@ -102,7 +132,7 @@ func (n *Node) nextExam() membership.Instant {
 	if h.saving == 0 {
 		return next
 	}
-	for _, limit := range [...]time.Duration{storagePatience, n.mem.limits.StorageSilent} {
+	for _, limit := range [...]time.Duration{slowSave, storagePatience, n.mem.limits.StorageSilent} {
 		if at := h.saving.Add(limit); at > n.now {
 			next = min(next, at)
 		}

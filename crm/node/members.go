@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -425,7 +426,7 @@ func (m *members) leftUnadmitted(p *membership.NodeView) bool {
 	return mem != nil && mem.Online && mem.Incarnation != uint64(p.Incarnation)
 }
 
-// askAgain is how long a node waits for an election to end before it takes part in the next.
+// askAgain is the time after which a call for an election, or a transfer of leadership, is repeated.
 const askAgain = time.Second
 
 // leaderCheck calls for an election when the leader is dead, or when there is none and others are there.
@@ -484,6 +485,10 @@ func (m *members) leaderCheck() {
 		m.lost, m.lostAt = role, m.n.now
 	}
 	m.asked, m.askFor, m.askAt = reachable, role.Leader, m.n.now
+	if same && role.Leader == 0 {
+		m.n.con.rep.StillLeaderless(m.n.now, voters)
+		return
+	}
 	m.n.con.rep.LeaderLost(m.n.now, role.Leader, voters)
 }
 
@@ -514,20 +519,28 @@ func (m *members) leaderGone(role replica.Role) bool {
 	return running != m.leadRun
 }
 
-// handOver gives leadership to another voter, before this node leaves or because its machine is slow. It reports whether one was asked now.
-func (m *members) handOver() bool {
-	if m.n.now < m.askAt.Add(askAgain) && m.askAt != 0 {
-		return false
+// handOver gives leadership to another voter, before this node leaves or gives up its vote: to the one with the fastest disk.
+func (m *members) handOver() {
+	if m.justAsked() {
+		return
 	}
-	for _, id := range m.n.votes.conf.Voters {
-		if id != m.n.cfg.RaftID && m.hears(id) && m.succeeds(id) {
-			m.askAt = m.n.now
-			if m.n.con.rep.TransferLeader(m.n.now, id) == nil {
-				return true
-			}
-		}
+	others := slices.DeleteFunc(slices.Clone(m.n.votes.conf.Voters), func(id membership.RaftID) bool {
+		return id == m.n.cfg.RaftID || !m.hears(id) || !m.succeeds(id)
+	})
+	if len(others) > 0 {
+		m.transfer(slices.MinFunc(others, func(a, b membership.RaftID) int {
+			return cmp.Compare(m.n.reportOf(a).save, m.n.reportOf(b).save)
+		}))
 	}
-	return false
+}
+
+// justAsked reports whether this node has called for an election, or begun a transfer, too recently to begin another.
+func (m *members) justAsked() bool { return m.askAt != 0 && m.n.now < m.askAt.Add(askAgain) }
+
+// transfer asks a voter to take over as the leader, and reports whether raft took the request.
+func (m *members) transfer(to membership.RaftID) bool {
+	m.askAt = m.n.now
+	return m.n.con.rep.TransferLeader(m.n.now, to) == nil
 }
 
 // others are the members that this node exchanges no heartbeats with, since neither has a vote: what is known of them is what the

@@ -177,31 +177,33 @@ type Node struct {
 	now  membership.Instant
 	wall time.Time
 
-	runs        map[executor.Key]command.ActionID // actions given to the executor
-	solo        uint64
-	replayTo    uint64                      // entries up to here were applied, and logged, by an earlier process
-	devices     map[string]bool             // fence devices that are active on this node
-	local       []localResult               // results that need no agent
-	taken       []string                    // runs that finished since the last Ready
-	unacked     map[string]command.ActionID // runs whose results the cluster has not recorded yet
-	late        []lateResult                // results of an earlier process, until the cluster has let this one join
-	acted       bool                        // without quorum: this process, or an earlier one that could not tell what it stopped
-	found       found
-	defs        definitions
-	leaving     bool
-	gone        bool
-	started     bool
-	conf        bool // a change of the raft members is under way
-	resendAt    membership.Instant
-	gatherSince membership.Instant // when the oldest result that waits came
-	gatherUntil membership.Instant // 0 = no results wait for others
-	refillBy    membership.Instant // until when more operations are expected for the last large lot of results
-	question    uint64             // number of the one that is out; 0 = none
-	asked       uint64             // questions so far
-	dropped     []command.Kind     // proposals that were dropped, for retryAt
-	retryAt     membership.Instant
-	health      health
-	out         Output
+	runs         map[executor.Key]command.ActionID // actions given to the executor
+	solo         uint64
+	replayTo     uint64                      // entries up to here were applied, and logged, by an earlier process
+	devices      map[string]bool             // fence devices that are active on this node
+	local        []localResult               // results that need no agent
+	taken        []string                    // runs that finished since the last Ready
+	unacked      map[string]command.ActionID // runs whose results the cluster has not recorded yet
+	late         []lateResult                // results of an earlier process, until the cluster has let this one join
+	acted        bool                        // without quorum: this process, or an earlier one that could not tell what it stopped
+	found        found
+	defs         definitions
+	leaving      bool
+	gone         bool
+	started      bool
+	conf         bool // a change of the raft members is under way
+	resendAt     membership.Instant
+	gatherSince  membership.Instant // when the oldest result that waits came
+	gatherUntil  membership.Instant // 0 = no results wait for others
+	refillBy     membership.Instant // until when more operations are expected for the last large lot of results
+	question     uint64             // number of the one that is out; 0 = none
+	asked        uint64             // questions so far
+	dropped      []command.Kind     // proposals that were dropped, for retryAt
+	retryAt      membership.Instant
+	health       health
+	reports      reports
+	electionHold membership.Instant // see holdForElection
+	out          Output
 }
 
 type localResult struct {
@@ -295,6 +297,7 @@ func (n *Node) at(now membership.Instant, wall time.Time) {
 func (n *Node) Tick(now membership.Instant, wall time.Time) {
 	n.at(now, wall)
 	n.health.ticked(now)
+	n.measurePace()
 	n.con.rep.Tick(now)
 	n.exec.Tick(now)
 	n.runner.tick()
@@ -415,7 +418,7 @@ func (n *Node) Ready() Output {
 
 // HasReady reports whether Ready has something to give.
 func (n *Node) HasReady() bool {
-	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
+	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Messages)+len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
 		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
 		n.mem.core.HasReady() || n.learnersReady() || n.out.BacklogChanged || n.out.PingRunner
 }
@@ -454,7 +457,7 @@ func (n *Node) work() {
 	if heard {
 		n.member.LeaderHeard(time.Duration(n.now))
 	}
-	n.member.Hold(time.Duration(n.votes.holdServices(heard)))
+	n.member.Hold(time.Duration(max(n.votes.holdServices(heard), n.holdForElection(heard))))
 	n.keepServices(heard)
 	// Raft may know a leader over its streams that membership does not hear: the others are about to fence this
 	// node then, so it begins nothing for them.
@@ -489,6 +492,7 @@ func (n *Node) work() {
 	}
 	n.mem.leaderCheck()
 	n.examine()
+	n.sendReports()
 	n.votes.act()
 	// A leader that cannot hear a majority calls nobody lost: it is the one that is cut off, or starved, and
 	// is deposed if that lasts.

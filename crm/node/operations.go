@@ -48,7 +48,7 @@ func (n *Node) sendResults() {
 		if n.resendAt = 0; n.member.Overdue() {
 			n.member.Resend()
 		} else if n.member.Outbox() > 0 {
-			n.resendAt = n.now.Add(resendAfter)
+			n.resendAt = n.now.Add(resendAfter + 2*n.con.rep.Exchange())
 		}
 	}
 	if n.con.role.Leader == 0 || n.votes.outlived != "" || n.gathers() || n.own.holdsResults() {
@@ -64,7 +64,7 @@ func (n *Node) sendResults() {
 	}
 	if n.resendAt == 0 {
 		n.member.Overdue() // from now on
-		n.resendAt = n.now.Add(resendAfter)
+		n.resendAt = n.now.Add(resendAfter + 2*n.con.rep.Exchange())
 	}
 }
 

@@ -37,6 +37,9 @@ func (n *Node) Waits() string {
 		}
 		return "what is stored here is an older copy of this node: it takes no part in votes until it has caught up with a leader"
 	}
+	if n.electing() {
+		return "a majority of the voters is electing a leader; resources keep running meanwhile"
+	}
 	if d.Reason == quorum.Majority {
 		return "there is a majority of the voters, and no leader yet; if that lasts, \"crm status\" on the voters says what they wait for"
 	}

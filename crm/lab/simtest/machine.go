@@ -48,6 +48,7 @@ type machine struct {
 	mute    bool // what raft says from and to it is dropped, though its streams are up
 
 	fsync     time.Duration // of the disk, at most
+	steady    bool          // each save takes nearly as long as fsync says
 	diskFails bool          // saves come to an error
 	hangs     bool          // saves do not come to an end
 	failures  int           // of saves, since one went well
@@ -587,7 +588,7 @@ func (p *process) save(s replica.Save) {
 			}
 		})
 	}
-	w.after(w.between(200*time.Microsecond, max(p.m.fsync, time.Millisecond)), end)
+	w.after(p.m.saveTime(), end)
 }
 
 func (w *world) mixMessage(m *raftpb.Message) {

@@ -43,8 +43,8 @@ type Config struct {
 	// ElectionTicks is the least silence after which raft itself elects; default 20 (5 s), twice that at most. It is the backstop
 	// and must be longer than any pause that is to be ridden out. A leader that has not heard a majority for so long steps down.
 	ElectionTicks int
-	// CampaignStagger is the time between the turns of the candidates after LeaderLost; default 50 ms. It should be
-	// above two round trips and one save, else the candidates disturb each other.
+	// CampaignStagger is the time between the turns of the candidates after LeaderLost; default 50 ms. What
+	// round trips and saves are measured to take is added; see Pace.
 	CampaignStagger time.Duration
 
 	MaxMessageBytes     uint64 // entries in one append; default 1 MiB
@@ -53,7 +53,7 @@ type Config struct {
 	MaxUncommittedBytes uint64 // in the leader's log; beyond it proposals are dropped; default 64 MiB
 	MaxProposalBytes    int    // one proposal; default 4 MiB
 	MaxPending          int    // proposals and reads of this node that wait, each; default 4096
-	// RequestTimeout is how long a request may wait until it is reported as dropped; default 10 s.
+	// RequestTimeout is how long a request may wait until it is reported as dropped, beyond what Pace explains; default 10 s.
 	RequestTimeout time.Duration
 
 	// A snapshot is asked for after SnapshotEntries applied entries (default 10,000), SnapshotBytes of their data

@@ -27,6 +27,7 @@
 // know all that is committed. [Role] says both. Raft's own election timeout is long, a backstop: as a rule membership notices a lost leader
 // first and calls LeaderLost, which makes this replica forget the leader (so that it grants votes at once) and campaign
 // in its turn: the replica with the highest applied index first, the lowest raft id among equals, the others staggered behind.
+// A term that has begun gets the time that its votes take by the measured round trips and saves ([Pace]) before the next one begins.
 //
 // # Identity
 //

@@ -54,6 +54,7 @@ func (r *Replica) refresh() {
 	}
 	changed := n.Leader != r.role.Leader || n.Term != r.role.Term
 	r.role = n
+	r.watchBallot()
 	if n.Leader != 0 {
 		r.campaignAt, r.attempts = 0, 0
 		r.trust.led = true
@@ -77,33 +78,51 @@ func (r *Replica) LeaderLost(now membership.Instant, leader membership.RaftID, r
 			return err
 		}
 		r.refresh()
-		voter := func(id membership.RaftID) bool {
-			return slices.Contains(r.conf.GetVoters(), uint64(id)) || slices.Contains(r.conf.GetVotersOutgoing(), uint64(id))
-		}
-		if !voter(r.cfg.ID) {
+		if !r.isVoter(r.cfg.ID) {
 			return nil
 		}
-		rank, n := 0, 1
-		for _, v := range reachable {
-			if v.ID == r.cfg.ID || v.ID == leader || !voter(v.ID) {
-				continue
-			}
-			n++
-			if v.Applied > r.applied || v.Applied == r.applied && v.ID < r.cfg.ID {
-				rank++
-			}
-		}
-		// The gap lets every other candidate have its turn, and leaves room for a slow save.
-		r.campaignGap = time.Duration(max(n, 3)) * r.cfg.CampaignStagger
+		candidates := r.takeRank(leader, reachable)
+		// The gap lets every other candidate have its turn.
+		r.campaignGap = time.Duration(max(candidates, 3)) * r.cfg.CampaignStagger
 		r.attempts = 0
-		r.campaignLag = time.Duration(rank) * r.cfg.CampaignStagger
-		r.campaignAt = r.now.Add(r.campaignLag)
-		if rank == 0 && r.Sound() {
+		r.campaignAt = r.now.Add(r.campaignLag())
+		if _, open := r.ballotEnd(); r.rank == 0 && r.Sound() && !open {
 			r.campaign()
 		}
 		return nil
 	})
 }
+
+// StillLeaderless repeats LeaderLost with the same voters, who may have applied more since. The turn that is planned stays.
+func (r *Replica) StillLeaderless(now membership.Instant, reachable []Voter) {
+	if r.campaignAt == 0 {
+		r.LeaderLost(now, 0, reachable)
+		return
+	}
+	r.takeRank(0, reachable)
+}
+
+func (r *Replica) isVoter(id membership.RaftID) bool {
+	return slices.Contains(r.conf.GetVoters(), uint64(id)) || slices.Contains(r.conf.GetVotersOutgoing(), uint64(id))
+}
+
+// takeRank finds the place of this replica among the candidates, and returns how many they are.
+func (r *Replica) takeRank(lost membership.RaftID, reachable []Voter) (candidates int) {
+	r.rank, candidates = 0, 1
+	for _, v := range reachable {
+		if v.ID == r.cfg.ID || v.ID == lost || !r.isVoter(v.ID) {
+			continue
+		}
+		candidates++
+		if v.Applied > r.applied || v.Applied == r.applied && v.ID < r.cfg.ID {
+			r.rank++
+		}
+	}
+	return candidates
+}
+
+// campaignLag is how much later than the best placed candidate this replica has each of its turns.
+func (r *Replica) campaignLag() time.Duration { return time.Duration(r.rank) * r.stagger() }
 
 // Campaign makes this replica stand for election now, if it may. PreVote keeps it from disturbing a leader that a
 // majority still hears.
@@ -120,9 +139,13 @@ func (r *Replica) Campaign(now membership.Instant) {
 	}
 }
 
-// turn campaigns, unless the disk is busy: its own vote, or that for another candidate, may be on its way, and a new
-// campaign would make it worthless. The disks of the others may be as slow.
+// turn campaigns, unless a ballot is open or the disk is busy: a vote may be on its way, and a new campaign would make
+// it worthless.
 func (r *Replica) turn() {
+	if end, open := r.ballotEnd(); open {
+		r.campaignAt = min(end, r.now.Add(maxGap)) // the pace may change meanwhile
+		return
+	}
 	if r.saving || r.must || !r.Sound() {
 		r.plan()
 		return
@@ -130,11 +153,11 @@ func (r *Replica) turn() {
 	r.campaign()
 }
 
-// plan plans the next turn, each time twice as far away. The lag keeps candidates apart that came to the same moment
+// plan plans the next turn, each time twice as far away up to maxGap. The lag keeps candidates apart that came to the same moment
 // once: nobody wins when each has its own vote.
 func (r *Replica) plan() {
-	r.campaignAt = r.now.Add(max(r.campaignGap, time.Millisecond) + r.campaignLag)
-	r.campaignGap *= 2
+	r.campaignAt = r.now.Add(max(r.campaignGap, time.Millisecond) + r.pace.RoundTrip + r.campaignLag())
+	r.campaignGap = min(2*r.campaignGap, maxGap)
 }
 
 // yield puts this replica's turn off when it has promised its vote to another candidate. Without that, candidates whose turns
@@ -145,7 +168,7 @@ func (r *Replica) yield(responses []*raftpb.Message) {
 	}
 	for _, m := range responses {
 		if t := m.GetType(); (t == raftpb.MsgPreVoteResp || t == raftpb.MsgVoteResp) && !m.GetReject() && m.GetTo() != uint64(r.cfg.ID) {
-			r.campaignAt = max(r.campaignAt, r.now.Add(r.campaignGap+r.campaignLag))
+			r.campaignAt = max(r.campaignAt, r.now.Add(r.campaignGap+r.pace.RoundTrip+r.campaignLag()))
 		}
 	}
 }

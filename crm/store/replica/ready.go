@@ -78,6 +78,9 @@ func (r *Replica) Ready() Output {
 		r.err = err
 		return Output{Err: err}
 	}
+	if out.Save != nil {
+		r.saveBegan = r.now
+	}
 	return out
 }
 

@@ -436,7 +436,7 @@ func (r *Replica) proven() {
 		r.queue.Doubted, r.must = new(false), true
 	}
 	if r.campaignAt != 0 {
-		r.campaignAt = r.now.Add(r.campaignLag) // its turn had to wait
+		r.campaignAt = r.now.Add(r.campaignLag()) // its turn had to wait
 	}
 }
 

@@ -53,8 +53,9 @@ func Founding(id membership.RaftID, state []byte) *Save {
 
 const (
 	maxNotes     = 64
-	maxAttempts  = 8    // campaigns after one LeaderLost; then raft's own timeout takes over
-	maxMarks     = 1024 // peers remembered; members come first
+	maxAttempts  = 8           // campaigns after one LeaderLost; then raft's own timeout takes over
+	maxMarks     = 1024        // peers remembered; members come first
+	maxGap       = time.Second // between two campaigns of one candidate, beyond what its pace asks for
 	batchEntries = 1024
 	maxApplied   = 4 << 20 // bytes of entries that one Output gives to be applied
 )
@@ -74,8 +75,13 @@ type Replica struct {
 
 	campaignAt  membership.Instant // 0: no turn is planned
 	campaignGap time.Duration
-	campaignLag time.Duration // how much later than the best placed, at each turn
+	rank        int // how many reachable voters have their turn before this one
 	attempts    int
+	ballot      ballot
+
+	pace      Pace
+	saveBegan membership.Instant // of the save under way
+	lastSave  time.Duration      // how long the newest save took
 
 	queue   Save              // to be saved next
 	must    bool              // the queue must not wait for a reason to be saved
@@ -177,6 +183,7 @@ func New(cfg Config) (*Replica, error) {
 	r.replay, r.replayTo, r.replayConf = r.snapIndex+1, r.applied, snap.GetMetadata().GetConfState()
 	r.durable.term, r.durable.last = hs.GetTerm(), last
 	r.pending = r.durable
+	r.ballot.term = hs.GetTerm()
 	r.queued.term, r.queued.vote, r.queued.last = hs.GetTerm(), hs.GetVote(), last
 	for next := r.applied + 1; next <= last; {
 		ents, err := cfg.Storage.Entries(next, last+1, maxApplied)
@@ -268,7 +275,7 @@ func (r *Replica) advance(now membership.Instant) {
 		r.lastTick = r.lastTick.Add(tick)
 		r.silent++
 		r.beat++
-		if r.Sound() {
+		if _, open := r.ballotEnd(); r.Sound() && !open {
 			r.rn.Tick() // else it would stand for election
 		}
 		if r.role.State == Leader && r.beat >= r.cfg.HeartbeatTicks {
@@ -298,13 +305,13 @@ func (r *Replica) NextTick() (membership.Instant, bool) {
 		next = min(next, r.campaignAt)
 	}
 	if len(r.proposals) > 0 {
-		next = min(next, r.proposals[0].at.Add(r.cfg.RequestTimeout))
+		next = min(next, r.proposals[0].at.Add(r.requestTimeout()))
 		if until, wait := r.gathers(); wait {
 			next = min(next, until)
 		}
 	}
 	if len(r.reads) > 0 {
-		next = min(next, r.reads[0].at.Add(r.cfg.RequestTimeout))
+		next = min(next, r.reads[0].at.Add(r.requestTimeout()))
 	}
 	if r.Surviving() {
 		return next, true // nobody is asked any more, and the save comes first

@@ -218,7 +218,8 @@ func (r *Replica) leaderChanged() {
 }
 
 func (r *Replica) expire() {
-	r.dropRequests(func(q *request) bool { return r.now.Sub(q.at) >= r.cfg.RequestTimeout }, ErrRequestTimeout)
+	timeout := r.requestTimeout()
+	r.dropRequests(func(q *request) bool { return r.now.Sub(q.at) >= timeout }, ErrRequestTimeout)
 }
 
 func (r *Replica) dropRequests(which func(*request) bool, reason error) {

@@ -78,6 +78,7 @@ func (r *Replica) Saved(now membership.Instant) error {
 		}
 		r.saving = false
 		r.durable = r.pending
+		r.lastSave = r.now.Sub(r.saveBegan)
 		msgs := r.saved
 		r.saved = nil
 		switch r.surviving {
