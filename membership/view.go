@@ -83,3 +83,11 @@ func (c *Core) RoundTrip(id NodeID) time.Duration {
 	}
 	return 0
 }
+
+// LastHeard returns the boot mark in the newest heartbeat of a peer, and when that came; "" when none did.
+func (c *Core) LastHeard(id NodeID) (boot string, at Instant) {
+	if p := c.peer(id); p != nil {
+		return p.boot, p.lastHeard
+	}
+	return "", 0
+}

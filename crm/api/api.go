@@ -384,6 +384,9 @@ type Local struct {
 	PendingRuns int      `json:"pending_runs,omitempty"`
 	Health      *Health  `json:"health,omitempty"`
 
+	// Troubles are those of the Warnings that belong into every summary of the cluster, such as a slow disk or a split brain.
+	Troubles []string `json:"troubles,omitempty"`
+
 	// Deferred is what the cluster wants and does not begin yet, at most a hundred. The leader knows it at once, the others a moment later.
 	Deferred []Deferral `json:"deferred,omitempty"`
 

@@ -21,7 +21,7 @@ func (n *network) checkHello(h stream.Hello) error {
 	if runs := max(h.Feature, command.Level1); s.ClusterID != "" && runs < s.Feature {
 		return fmt.Errorf("its version knows feature level %d, and the cluster is at %d: install the newer version again", runs, s.Feature)
 	}
-	return nil
+	return n.checkBoot(h)
 }
 
 // why gives the newest reason for which there is no connection with a member; "" = none is known. The caller holds mu.

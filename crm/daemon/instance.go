@@ -609,7 +609,7 @@ func (d *instance) local() api.Local {
 			out.QuorumSince = d.loop.quorumSince
 		}
 		out.Alone, out.PendingRuns = n.Alone(), n.Busy()
-		out.Warnings = n.Warnings()
+		out.Troubles = n.Warnings()
 		if stopped := n.StoppedAlone(); len(stopped) > 0 && !out.Quorate {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("not running on %s any more, which cannot be recorded without quorum: %s", d.name, short(strings.Join(stopped, " "))))
 		}
@@ -650,6 +650,10 @@ func (d *instance) local() api.Local {
 		}
 	}
 	out.Lost = d.timings.away()
+	if text := d.net.rivals.warning(); text != "" {
+		out.Troubles = append(out.Troubles, text)
+	}
+	out.Warnings = append(out.Warnings, out.Troubles...)
 	d.net.describe(&out)
 	d.routes(&out, config)
 	d.health(&out, config.Alerts, time.Now())

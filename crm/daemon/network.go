@@ -44,6 +44,7 @@ var snapshotHeader = []byte("raft snapshot 1")
 // network joins streams and datagrams to the node.
 type network struct {
 	d      *instance
+	rivals rivals
 	cable  linkCut
 	stream *stream.Endpoint
 	hub    *datagram.Hub
@@ -96,13 +97,14 @@ func newNetwork(d *instance, known layout) (*network, error) {
 	if n.hub, err = datagram.NewHub(datagram.HubConfig{Local: d.id.ID, Now: d.loop.now, Receive: n.receive}); err != nil {
 		return nil, err
 	}
+	boot := bootID()
 	n.stream, err = stream.New(stream.Config{
 		Cluster: d.id.Cluster, Node: d.id.ID,
 		Hello: func() stream.Hello {
 			d.loop.mu.Lock()
 			h := d.loop.hello
 			d.loop.mu.Unlock()
-			return stream.Hello{Name: membership.NodeName(d.name), RaftID: h.ID, Incarnation: d.loop.incarnation, Term: h.Term, Index: h.Last, Feature: command.FeatureLevel}
+			return stream.Hello{Name: membership.NodeName(d.name), RaftID: h.ID, Incarnation: d.loop.incarnation, Term: h.Term, Index: h.Last, Feature: command.FeatureLevel, Boot: boot}
 		},
 		Credentials: func() stream.Credentials {
 			n.mu.Lock()
@@ -231,6 +233,7 @@ func (n *network) Run(ctx context.Context) error {
 		return err
 	}
 	n.group.Go(func() { n.ask(ctx) })
+	n.group.Go(func() { n.watchRivals(ctx) })
 	err := <-ran
 	cancel()
 	n.group.Wait()
@@ -394,6 +397,7 @@ func (n *network) event(e stream.Event) {
 		})
 	case stream.PeerDown:
 		n.dismissed(e.Node, e.Err, errRemoved)
+		n.endIfTwin(e.Err)
 		if e.Last {
 			n.mu.Lock()
 			delete(n.up, e.Node)
@@ -426,6 +430,7 @@ func (n *network) event(e stream.Event) {
 	case stream.Report:
 		d.log.Debug("no connection", "remote", e.Remote, "peer", int(e.Node), "error", e.Err, "suppressed", e.Suppressed)
 		n.dismissed(e.Node, e.Err, errDismissed)
+		n.endIfTwin(e.Err)
 		if why := refusal(e); why != "" && n.refuses(e.Remote.Addr(), why, time.Now()) {
 			d.log.Warn("connection refused", "remote", e.Remote, "peer", int(e.Node), "reason", why)
 		}
@@ -446,6 +451,14 @@ func addressOf(links []cib.NodeLink, addr netip.Addr) bool {
 	return slices.ContainsFunc(links, func(l cib.NodeLink) bool {
 		a, err := netip.ParseAddr(l.Address)
 		return err == nil && a == addr
+	})
+}
+
+// sharesAddress reports whether two lists of links have an address in common.
+func sharesAddress(a, b []cib.NodeLink) bool {
+	return slices.ContainsFunc(a, func(l cib.NodeLink) bool {
+		addr, err := netip.ParseAddr(l.Address)
+		return err == nil && addressOf(b, addr)
 	})
 }
 

@@ -249,7 +249,9 @@ func (n *network) ask(ctx context.Context) {
 		for _, id := range list {
 			places <- struct{}{}
 			group.Go(func() {
-				n.dismissed(id, n.stream.Ask(ctx, id), errDismissed)
+				err := n.stream.Ask(ctx, id)
+				n.dismissed(id, err, errDismissed)
+				n.endIfTwin(err)
 				<-places
 			})
 		}
@@ -275,11 +277,24 @@ func (n *network) dismissed(by membership.NodeID, err, why error) {
 	if news {
 		n.d.log.Warn("a member says that this node was removed from the cluster", "peer", int(by))
 	}
-	if sure {
+	switch {
+	case n.divergedFrom(by):
+		n.d.loop.fail(errDismissed) // an administrator has chosen the other history, and what runs here must stop
+	case sure:
 		n.d.loop.fail(why)
-	} else {
+	default:
 		n.d.loop.post(func() { n.d.loop.n.Dismissed() })
 	}
+}
+
+// divergedFrom reports whether the state says that a member has another history.
+func (n *network) divergedFrom(id membership.NodeID) bool {
+	s, err := n.d.loop.State(context.Background(), false)
+	if err != nil {
+		return false
+	}
+	m := s.MemberByID(uint16(id))
+	return m != nil && m.Diverged
 }
 
 // removedBy reports whether more than half of the other members say that a node was removed.
@@ -317,15 +332,15 @@ func (n *network) doubts() string {
 }
 
 // acceptsRemoval ends the doubts of a node without quorum when an administrator has it leave: that word takes the place of those that
-// are missing. It reports whether the entry was such a word.
+// are missing. So it does in a split brain, where the node gives up its history. It reports whether the entry was such a word.
 func (d *instance) acceptsRemoval(e *command.Entry) bool {
-	if e.Kind != command.KindMemberRemove || e.MemberRemove == nil || e.MemberRemove.Name != d.name || d.local().Quorate {
+	if e.Kind != command.KindMemberRemove || e.MemberRemove == nil || e.MemberRemove.Name != d.name {
 		return false
 	}
 	d.net.mu.Lock()
 	doubts := d.net.doubts()
 	d.net.mu.Unlock()
-	if doubts == "" {
+	if d.net.rivals.warning() == "" && (doubts == "" || d.local().Quorate) {
 		return false
 	}
 	d.note("stop", addWho(map[string]any{"actor": e.Actor, "name": d.name}, e.Who))

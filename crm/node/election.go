@@ -62,7 +62,7 @@ func (n *Node) electing() bool {
 	}
 	if role := n.con.role; role.State == replica.Leader {
 		// It has won, and its first entry is being stored.
-		return !role.Acting && n.votes.majority() && n.mem.followed()
+		return !role.Acting && n.votes.majority() && n.mem.followed(n.mem.limits.MemberSilent)
 	}
 	majority := func(voters []membership.RaftID) bool {
 		count := 0

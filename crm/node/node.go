@@ -201,6 +201,8 @@ type Node struct {
 	dropped      []command.Kind     // proposals that were dropped, for retryAt
 	retryAt      membership.Instant
 	health       health
+	lineage      lineage
+	twins        twins
 	reports      reports
 	electionHold membership.Instant // see holdForElection
 	out          Output
@@ -242,6 +244,9 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 			QuorumTimeout: cfg.Timing.QuorumTimeout}, time.Duration(now)),
 		runs: map[executor.Key]command.ActionID{}, devices: map[string]bool{}, unacked: map[string]command.ActionID{},
 	}
+	n.reports.received = map[membership.RaftID]receivedReport{}
+	n.lineage.peers = map[membership.RaftID]peerLineage{}
+	n.twins.of = map[membership.NodeID]*memberTwins{}
 	cfg.Replica.Fellows = n.con.fellows
 	if n.con.rep, err = replica.New(cfg.Replica); err != nil {
 		return nil, err
@@ -410,6 +415,7 @@ func (n *Node) Ready() Output {
 	out := n.out
 	n.out = Output{}
 	n.batchForLearners(&out)
+	n.tagMessages(&out)
 	if out.Save != nil {
 		n.self.save(true)
 	}
@@ -493,6 +499,8 @@ func (n *Node) work() {
 	n.mem.leaderCheck()
 	n.examine()
 	n.sendReports()
+	n.recordLineage()
+	n.raiseTwinAlarm()
 	n.votes.act()
 	// A leader that cannot hear a majority calls nobody lost: it is the one that is cut off, or starved, and
 	// is deposed if that lasts.

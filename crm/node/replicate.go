@@ -19,6 +19,9 @@ import (
 // Raft gives a raft message that came from a peer.
 func (n *Node) Raft(now membership.Instant, wall time.Time, m *raftpb.Message) error {
 	n.at(now, wall)
+	if err := n.checkLineage(m); err != nil {
+		return err
+	}
 	if m.GetType() == msgReport {
 		return n.takeReport(m)
 	}

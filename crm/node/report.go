@@ -107,9 +107,6 @@ func (n *Node) takeReport(m *raftpb.Message) error {
 	if err != nil || n.mem.nodeID(from) == 0 {
 		return err
 	}
-	if n.reports.received == nil {
-		n.reports.received = map[membership.RaftID]receivedReport{}
-	}
 	n.reports.received[from] = receivedReport{r, n.now}
 	if r.electing {
 		n.mem.part.spoke(from, n.now) // it takes part, although its vote may wait for its disk
@@ -150,6 +147,9 @@ func (n *Node) sendReports() {
 }
 
 func (n *Node) sendReport(to membership.RaftID, r report) {
-	n.out.Messages = append(n.out.Messages, &raftpb.Message{
-		Type: msgReport.Enum(), From: new(uint64(n.cfg.RaftID)), To: new(uint64(to)), Context: r.encode()})
+	n.out.Messages = append(n.out.Messages, n.reportMessage(to, r))
+}
+
+func (n *Node) reportMessage(to membership.RaftID, r report) *raftpb.Message {
+	return &raftpb.Message{Type: msgReport.Enum(), From: new(uint64(n.cfg.RaftID)), To: new(uint64(to)), Context: r.encode()}
 }

@@ -40,6 +40,7 @@ type votes struct {
 	retryAt   membership.Instant // for the next order after one that failed
 	trouble   string             // why the last order came to nothing
 	taking    bool               // the replica is becoming the only voter
+	recovered bool               // it has become that, and does not lead yet
 	outlived  string             // the voter by whose fencing it does, until this node leads
 	goBy      membership.Instant // when this node leaves without having given up its vote
 }
@@ -415,7 +416,7 @@ func (v *votes) takeOver() {
 // saved looks whether the replica has become the only voter.
 func (v *votes) saved() {
 	if v.taking && !v.n.con.rep.Surviving() {
-		v.taking = false
+		v.taking, v.recovered = false, true
 		clear(v.restated)
 		v.reconfigured()
 		v.n.mem.configure()
@@ -425,6 +426,8 @@ func (v *votes) saved() {
 // leads tells that this node has begun to lead. If it is as the survivor, it has applied what its log held uncommitted. That may have
 // admitted a process of the other one, which the fencing has ended as well.
 func (v *votes) leads() {
+	v.n.beginLineage(v.recovered)
+	v.recovered = false
 	if v.outlived != "" {
 		v.n.member.FencedAll(v.n.con.state.Member(v.outlived))
 		v.outlived = ""

@@ -9,7 +9,15 @@ import (
 
 // Warnings returns what this node knows to be wrong with the members, in sentences for the status.
 func (n *Node) Warnings() []string {
-	return n.slowDisks()
+	var list []string
+	for _, name := range n.DivergedMembers() {
+		list = append(list, fmt.Sprintf("split brain: %s and %s have different histories since a recovery, and resources may be active on both; "+
+			"choose the side to keep, and remove the other there, which stops its resources (here: crm cluster remove %[2]s)", n.cfg.Name, name))
+	}
+	if n.twins.alarm != "" {
+		list = append(list, n.twins.alarm)
+	}
+	return append(list, n.slowDisks()...)
 }
 
 // slowDisks names the members whose disks are slow.

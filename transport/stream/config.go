@@ -48,8 +48,8 @@ const (
 
 // Times.
 const (
-	// handshakeTimeout bounds the time from a connection to its hello.
-	handshakeTimeout = 5 * time.Second
+	// handshakeTimeout bounds the time from a connection to its hello. That takes three round trips, which may be of 2 s each.
+	handshakeTimeout = 10 * time.Second
 	// joinTimeout bounds a join after its handshake. Adding a node waits for the cluster's log.
 	joinTimeout = 30 * time.Second
 	// writeTimeout ends a connection whose peer takes nothing. It is well above the pauses that membership rides out.
@@ -194,7 +194,7 @@ type Config struct {
 	// RenamesFrom is the feature level from which a peer may say another name than the list has: one of the two has yet to learn
 	// of the new one, and id and key say who it is. 0 = names never change.
 	RenamesFrom uint32
-	// CheckHello lets the owner refuse a peer for what its hello says; nil accepts all.
+	// CheckHello lets the owner refuse a peer for what its hello says; nil accepts all. A *RefusedError is sent as it is.
 	CheckHello func(Hello) error
 	// Event takes events.
 	Event func(Event)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -192,14 +193,18 @@ func signal(c chan struct{}) {
 
 // Ask has a peer say what it thinks of this node, on the first link on which it answers. It is for a node that nobody dials: the answer to one that is
 // still a peer is that it is not to dial (RefusedDirection), and the peer dials at once. So a node that starts asks all that are to dial it.
+// A former peer can be asked, too; if it runs, the error is that of Config.Verify.
 func (e *Endpoint) Ask(ctx context.Context, node membership.NodeID) error {
 	e.mu.Lock()
-	p := e.peers[node]
-	if p == nil {
+	var spec Peer
+	if p := e.peers[node]; p != nil {
+		spec = p.spec
+	} else if at := slices.IndexFunc(e.former, func(p Peer) bool { return p.Node == node }); at >= 0 {
+		spec = e.former[at]
+	} else {
 		e.mu.Unlock()
 		return fmt.Errorf("%w: node %d", ErrNoPeer, node)
 	}
-	spec := p.spec
 	var locals [membership.MaxLinks]netip.Addr
 	for i, l := range e.listeners {
 		if l != nil {
@@ -207,14 +212,14 @@ func (e *Endpoint) Ask(ctx context.Context, node membership.NodeID) error {
 		}
 	}
 	e.mu.Unlock()
-	err := fmt.Errorf("%w: there is no link to node %d", ErrNotConnected, node)
+	var errs []error
 	moved := locals == [membership.MaxLinks]netip.Addr{} // the machine has none of its addresses: it asks from any
 	for i, local := range locals {
 		if !local.IsValid() && !moved || !spec.Addresses[i].IsValid() {
 			continue
 		}
-		var s *session
-		if s, err = e.connect(ctx, spec, membership.LinkID(i), local, purposeMain, nil); err == nil {
+		s, err := e.connect(ctx, spec, membership.LinkID(i), local, purposeMain, nil)
+		if err == nil {
 			s.close()
 			return nil
 		}
@@ -222,8 +227,12 @@ func (e *Endpoint) Ask(ctx context.Context, node membership.NodeID) error {
 		if errors.As(err, &refused) && refused.ByPeer {
 			return err
 		}
+		errs = append(errs, err)
 	}
-	return err
+	if len(errs) == 0 {
+		return fmt.Errorf("%w: there is no link to node %d", ErrNotConnected, node)
+	}
+	return errors.Join(errs...)
 }
 
 // knocked has a peer dialled at once on all links.

@@ -31,7 +31,7 @@
 //
 //	1 hello    min 2, max 2 (protocol versions), purpose 1 (1 main, 2 bulk), cluster 16, node 2, link 1, raft id 8,
 //	           incarnation 8, connection number 8, term 8, index 8, length of the name 1, name, feature level 4 (not sent by
-//	           the first release); what follows is ignored
+//	           the first release), length of the boot id 1, boot id (not sent below feature level 4); what follows is ignored
 //	2 refusal  code 1, text (UTF-8) to the end
 //	3 ping     token 8
 //	4 pong     token 8

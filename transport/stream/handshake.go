@@ -135,7 +135,12 @@ func (e *Endpoint) checkHello(s *session, p Peer, link membership.LinkID) error 
 		return refuse(RefusedAddress, "it connected for link %d at the address of link %d", h.Link, link)
 	}
 	if e.cfg.CheckHello != nil {
-		if err := e.cfg.CheckHello(*h); err != nil {
+		err := e.cfg.CheckHello(*h)
+		var refused *RefusedError
+		if errors.As(err, &refused) {
+			return refused
+		}
+		if err != nil {
 			return refuse(RefusedByOwner, "%v", err)
 		}
 	}

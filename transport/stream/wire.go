@@ -150,6 +150,8 @@ type Hello struct {
 	Term, Index uint64
 	// Feature is the newest feature level that its program can run; 0 = it is the first release, which did not say it.
 	Feature uint32
+	// Boot is the boot id of its machine, of at most membership.MaxBoot bytes; "" = it does not say.
+	Boot string
 
 	purpose byte
 }
@@ -174,7 +176,10 @@ func (h *Hello) encode() ([]byte, error) {
 	}
 	b = append(b, byte(len(h.Name)))
 	b = append(b, h.Name...)
-	return binary.BigEndian.AppendUint32(b, h.Feature), nil
+	b = binary.BigEndian.AppendUint32(b, h.Feature)
+	boot := h.Boot[:min(len(h.Boot), membership.MaxBoot)]
+	b = append(b, byte(len(boot)))
+	return append(b, boot...), nil
 }
 
 // decoder takes fields from the front of a message. After a field that is not there, bad is set and all fields are zero.
@@ -230,6 +235,12 @@ func parseHello(b []byte, lo, hi uint16) (Hello, error) {
 			return h, fmt.Errorf("%w: damaged hello", ErrProtocol)
 		}
 	}
+	if len(d.b) > 0 {
+		h.Boot = string(d.take(int(d.u8())))
+		if d.bad || len(h.Boot) > membership.MaxBoot {
+			return h, fmt.Errorf("%w: damaged hello", ErrProtocol)
+		}
+	}
 	return h, nil
 }
 
@@ -252,7 +263,7 @@ const (
 	RefusedDirection Refusal = 6
 	// RefusedByOwner: the owner does not accept what the hello says.
 	RefusedByOwner Refusal = 7
-	// RefusedBusy: no more bulk transfers are taken now, or this member cannot let anybody join.
+	// RefusedBusy: no more bulk transfers are taken now, this member cannot let anybody join, or the owner needs time to decide.
 	RefusedBusy Refusal = 8
 	// RefusedJoin: the join request was not granted.
 	RefusedJoin Refusal = 9
@@ -260,11 +271,13 @@ const (
 	RefusedStale Refusal = 10
 	// RefusedRemoved: the node was taken out of the list of peers, while it was connected or before.
 	RefusedRemoved Refusal = 11
+	// RefusedTwin: the machine is a copy of a node that is running.
+	RefusedTwin Refusal = 12
 )
 
 // String returns the name of the refusal.
 func (r Refusal) String() string {
-	names := [...]string{1: "version", "cluster", "node", "address", "duplicate", "direction", "owner", "busy", "join", "stale", "removed"}
+	names := [...]string{1: "version", "cluster", "node", "address", "duplicate", "direction", "owner", "busy", "join", "stale", "removed", "twin"}
 	if r > 0 && int(r) < len(names) {
 		return names[r]
 	}

@@ -26,6 +26,7 @@ func TestHello_RoundTrip(t *testing.T) {
 			Node: membership.NodeID(rapid.Uint16().Draw(t, "node")), Name: membership.NodeName(rapid.StringMatching(`[a-z0-9][a-z0-9._-]{0,200}`).Draw(t, "name")),
 			Link: membership.LinkID(rapid.Byte().Draw(t, "link")), RaftID: membership.RaftID(u64.Draw(t, "raft")),
 			Incarnation: membership.Incarnation(u64.Draw(t, "incarnation")), Seq: u64.Draw(t, "seq"), Term: u64.Draw(t, "term"), Index: u64.Draw(t, "index"),
+			Boot:    rapid.StringN(0, -1, membership.MaxBoot).Draw(t, "boot"),
 			purpose: rapid.SampledFrom([]byte{purposeMain, purposeBulk}).Draw(t, "purpose"),
 		}
 		b, err := h.encode()
@@ -44,8 +45,9 @@ func TestHello_RoundTrip(t *testing.T) {
 		}
 		for n := range len(b) - 1 {
 			_, err := parseHello(b[1:1+n], 1, 1)
-			if n == len(b)-1-4 && err == nil {
-				continue // the first release did not send the feature level
+			boot := 1 + len(h.Boot)
+			if (n == len(b)-1-boot || n == len(b)-1-boot-4) && err == nil {
+				continue // the releases did not send the boot id, nor the first one the feature level
 			}
 			if !errors.Is(err, ErrProtocol) {
 				t.Fatalf("parseHello() of %d bytes = %v, want %v", n, err, ErrProtocol)

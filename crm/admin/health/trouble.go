@@ -24,6 +24,7 @@ func (o *Outlook) Troubles() []string {
 	}
 	if o.Local != nil {
 		lines = append(lines, editor.DescribeDeferrals(o.Local.Deferred, shownDeferrals)...)
+		lines = append(lines, o.Local.Troubles...)
 	}
 	return lines
 }

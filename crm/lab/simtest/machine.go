@@ -215,7 +215,7 @@ func (m *machine) start() {
 	settings := w.cfg.Replica
 	settings.Doubted = log.Doubted()
 	n, err := node.New(node.Config{
-		Name: m.name, NodeID: m.id, RaftID: m.raft, Incarnation: p.inc, Boot: fmt.Sprintf("%s-%d", m.name, m.boot),
+		Name: m.name, NodeID: m.id, RaftID: m.raft, Incarnation: p.inc, Boot: m.bootID(),
 		Storage: log, State: state, Replica: settings, Known: m.known, KnownLinks: linkNames[:], Watchdog: w.power.watchdog(), SharedDisk: w.power.kind == fenceDisk,
 		Backlog: m.tools.backlog, WatchRunner: true,
 		Resumes: m.resumable != 0 && w.now < m.resumable+node.ResumeWithin,
@@ -303,6 +303,17 @@ func (p *process) knows(m *machine) bool {
 		}
 	}
 	return false
+}
+
+func (m *machine) bootID() string { return fmt.Sprintf("%s-%d", m.name, m.boot) }
+
+// believes reports whether the process takes a connection from the present boot of a machine.
+func (p *process) believes(m *machine) bool {
+	err := p.n.CheckBoot(p.now(), m.id, m.bootID())
+	if errors.Is(err, node.ErrTwin) {
+		p.m.w.violate("contract", "%s takes %s for a copy of itself", p.m.name, m.name)
+	}
+	return err == nil
 }
 
 // input gives the process something, now or when its pause is over, and carries out what comes of it.

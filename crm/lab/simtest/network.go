@@ -288,8 +288,8 @@ func (n *network) watch(x, y membership.NodeID, l membership.LinkID) {
 				n.watch(x, y, l)
 				return
 			}
-			if !pa.knows(b) || !pb.knows(a) {
-				// Not configured as a peer yet: its connection is refused, and it tries again.
+			if !pa.knows(b) || !pb.knows(a) || !pa.believes(b) || !pb.believes(a) {
+				// Not configured as a peer yet, or booted just now: its connection is refused, and it tries again.
 				p.busy = true
 				w.after(streamRetry, func() { p.busy = false; n.watch(x, y, l) })
 				return

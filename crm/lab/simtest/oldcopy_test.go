@@ -142,3 +142,44 @@ func TestOldCopy_FirstWitnessLags(t *testing.T) {
 		})
 	}
 }
+
+// TestOldCopy_OutdatedVoters: a copy is from when three voted, and five have since. The two that lack the last change
+// would be enough of the three to answer for it; the change must wait for the one that has it (I3).
+func TestOldCopy_OutdatedVoters(t *testing.T) {
+	scriptedOf(t, 5, func(w *world) {
+		all := w.machines
+		a, lagging, whole, e := all[0], all[1:3], all[3], all[4]
+		w.setVoter(e, "no")
+		w.setVoter(whole, "no")
+		old := map[*machine]*simdisk.Image{e: e.disk.Image()}
+		w.setVoter(whole, "")
+		w.setVoter(e, "")
+		w.until("all vote", func() bool { return w.unhealthy() == "" })
+		for w.err == nil && slices.Contains(lagging, w.leader()) {
+			w.crashLeader()
+			w.run(w.now + 10*time.Second)
+		}
+		old[a] = a.disk.Image()
+		for _, m := range lagging {
+			m.setApart(false, true)
+		}
+		w.run(w.now + time.Second)
+		for _, m := range all {
+			w.dark(m)
+			m.setApart(false, false)
+		}
+		for _, m := range all {
+			if old[m] != nil {
+				w.want(m.disk.Copy(old[m]) == nil, "the copy cannot be put back")
+				m.diskLost = true
+			}
+			if m != whole {
+				w.lit(m)
+			}
+		}
+		w.run(w.now + 15*time.Second)
+		w.want(w.leader() == nil, "there is a leader without %s", whole.name)
+		w.lit(whole)
+		w.regain("the folders were copied back")
+	})
+}

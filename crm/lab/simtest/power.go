@@ -120,6 +120,12 @@ func (s *powerSwitch) run(m *machine, r *run) {
 				return
 			}
 			t := w.machineByName(target)
+			if t == nil && slices.Contains(w.retired, target) {
+				if !r.gone && r.result == nil {
+					m.finish(r, agents.StatusDone, agents.RCOK)
+				}
+				return
+			}
 			if t == nil {
 				w.violate("contract", "%s fences %q, which is no machine", m.name, target)
 				return

@@ -23,6 +23,7 @@ func (w *world) recoverOn(m *machine, dead ...*machine) (err error) {
 	}
 	for _, d := range dead {
 		w.ledger.fenced(d)
+		w.retired = append(w.retired, d.name)
 	}
 	w.machines = slices.DeleteFunc(slices.Clone(w.machines), func(o *machine) bool { return slices.Contains(dead, o) })
 	for end := w.now + 10*time.Second; len(names) > 0 && w.run(w.now+time.Millisecond); {

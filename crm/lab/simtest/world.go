@@ -103,6 +103,12 @@ type world struct {
 	hits               map[string]int // how often faults and rare things happened
 	steps              []int          // faults of the schedule that have begun
 
+	// misled is set by scripts in which two sides are each told that the other is off. No invariant holds after that, and the script
+	// says what must.
+	misled bool
+	// retired names the machines that are off for good and no members any more. They still have their plugs.
+	retired []string
+
 	hash uint64
 	log  []string // newest lines last, bounded by maxLog
 	cut  int      // lines dropped before log
@@ -210,7 +216,7 @@ func (w *world) tell(format string, args ...any) {
 
 // violate records that an invariant broke; the run ends.
 func (w *world) violate(name, format string, args ...any) {
-	if w.err != nil {
+	if w.err != nil || w.misled && strings.HasPrefix(name, "I") {
 		return
 	}
 	w.err = &Violation{Invariant: name, Text: fmt.Sprintf(format, args...), At: w.now}

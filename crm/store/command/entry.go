@@ -46,6 +46,8 @@ const (
 	KindMemberRename Kind = 80
 
 	KindConfirmStopped Kind = 81 // an administrator confirms that a resource does not run on a node
+	KindRecovery       Kind = 82 // a node has made itself the only voter
+	KindDivergence     Kind = 83 // a member has another history
 )
 
 // Entry is one log entry. Exactly the body of its kind is set.
@@ -89,6 +91,8 @@ type Entry struct {
 	KeyRotate    *KeyRotate        `cbor:"60,keyasint,omitempty" level:"2"`
 	Authority    *Authority        `cbor:"61,keyasint,omitempty" level:"2"`
 	AdminEpoch   int64             `cbor:"80,keyasint,omitempty" level:"2"`
+	Recovery     *Recovery         `cbor:"81,keyasint,omitempty" level:"4"`
+	Divergence   *Divergence       `cbor:"82,keyasint,omitempty" level:"4"`
 	MemberRename *MemberRename     `cbor:"90,keyasint,omitempty" level:"2"`
 
 	ConfirmStopped *ConfirmStopped `cbor:"70,keyasint,omitempty" level:"4"`

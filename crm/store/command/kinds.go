@@ -232,6 +232,22 @@ var Kinds = []KindInfo{
 		audit: func(e *Entry, data map[string]any) {
 			data["resource"], data["name"] = e.ConfirmStopped.Resource, e.ConfirmStopped.Node
 		}},
+	{Kind: KindRecovery, Level: Level4, Name: "recovery",
+		body: func(e *Entry) bool { return e.Recovery != nil },
+		apply: func(n *State, e *Entry, _ *Outcome) error {
+			n.recovery(*e.Recovery, e.Time)
+			return nil
+		},
+		audit: func(e *Entry, data map[string]any) { data["without"] = e.Recovery.Without }},
+	{Kind: KindDivergence, Level: Level4, Name: "divergence",
+		body: func(e *Entry) bool { return e.Divergence != nil },
+		apply: func(n *State, e *Entry, _ *Outcome) error {
+			n.divergence(e.Divergence)
+			return nil
+		},
+		audit: func(e *Entry, data map[string]any) {
+			data["raft"], data["diverged"] = e.Divergence.RaftID, e.Divergence.Diverged
+		}},
 }
 
 var kindIndex = func() (index [256]uint8) {

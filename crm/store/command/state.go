@@ -92,6 +92,8 @@ type State struct {
 	Rotation *Rotation `cbor:"60,keyasint,omitempty" level:"2"`
 	// Claims say on which nodes each resource may be active. They are sorted by resource and node.
 	Claims []*Claim `cbor:"70,keyasint,omitempty" level:"4"`
+	// Lineage has the newest recoveries, oldest first.
+	Lineage []Recovery `cbor:"80,keyasint,omitempty" level:"4"`
 }
 
 // Member is a full node of the cluster.
@@ -125,6 +127,8 @@ type Member struct {
 	Asker string `cbor:"23,keyasint,omitempty"`
 	// LastWrite is the ID of the newest write of the node's attribute backlog that was applied. See WriteGuard.
 	LastWrite uint64 `cbor:"110,keyasint,omitempty" level:"4"`
+	// Diverged says that the member has been seen with a history that neither descends from this one nor leads to it.
+	Diverged bool `cbor:"80,keyasint,omitempty" level:"4"`
 }
 
 // Token is an open join token; its secret is known only as a hash.

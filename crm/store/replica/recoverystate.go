@@ -46,6 +46,7 @@ type witness struct {
 	term  uint64 // the newest that it has seen
 	end   position
 	worth byte
+	confs []*raftpb.ConfState // see storedConfs
 }
 
 func (w witness) leads() bool { return w.worth == leadsActing || w.worth == leadsMajority }
@@ -65,7 +66,7 @@ const touchTime = 10 * time.Second
 // MsgStanding is the type of the messages by which replicas tell each other what they have seen; it is none of raft's own. A replica that
 // does not know it refuses it, and so is silent. Term is the sender's newest, Index and LogTerm are the end of its log,
 // Reject says that the receiver has lost something, Context is the kind (1 byte), the incarnation of the process that asked (8), and in an answer what
-// it is worth (1).
+// it is worth (1). The entries of an answer are configurations; see storedConfs.
 const MsgStanding = raftpb.MessageType(100)
 
 const (
@@ -138,21 +139,6 @@ func (r *Replica) electorate() []membership.RaftID {
 	return list
 }
 
-// witnesses are the members that are asked: the electorate and, when too many of it are copies as well, the learners, which may
-// have what the voters have lost.
-func (r *Replica) witnesses() []membership.RaftID {
-	list := r.electorate()
-	if _, copies, need := r.testimony(); r.trust.standing != doubted || len(list)-copies >= need {
-		return list
-	}
-	for _, id := range raftIDs(r.conf.GetLearners()) {
-		if id != r.cfg.ID && !slices.Contains(list, id) {
-			list = append(list, id)
-		}
-	}
-	return list
-}
-
 // end gives the end of the stored log; false while it cannot be read, because a save is just being written.
 func (r *Replica) end() (position, bool) {
 	last, err := r.cfg.Storage.LastIndex()
@@ -170,8 +156,12 @@ func (r *Replica) tellStanding(to membership.RaftID, kind byte, run uint64, lost
 		return // it is asked again
 	}
 	context := append(binary.BigEndian.AppendUint64([]byte{kind}, run), r.worth(to))
-	r.outbox = append(r.outbox, &raftpb.Message{Type: MsgStanding.Enum(), From: new(uint64(r.cfg.ID)), To: new(uint64(to)), Term: new(r.durable.term),
-		Index: new(end.index), LogTerm: new(end.term), Reject: new(lost), Context: context})
+	m := &raftpb.Message{Type: MsgStanding.Enum(), From: new(uint64(r.cfg.ID)), To: new(uint64(to)), Term: new(r.durable.term),
+		Index: new(end.index), LogTerm: new(end.term), Reject: new(lost), Context: context}
+	if kind == kindAnswer {
+		m.Entries = r.storedConfs(end.index)
+	}
+	r.outbox = append(r.outbox, m)
 }
 
 // worth says what the word of this replica is worth to the one who asks.
@@ -262,7 +252,7 @@ func (r *Replica) stepStanding(m *raftpb.Message) {
 			r.tellStanding(from, kindQuestion, uint64(r.cfg.Incarnation), false)
 		}
 	case t.standing == asking || t.standing == doubted:
-		t.heard[from] = witness{term: m.GetTerm(), end: position{m.GetLogTerm(), m.GetIndex()}, worth: context[9]}
+		t.heard[from] = witness{term: m.GetTerm(), end: position{m.GetLogTerm(), m.GetIndex()}, worth: context[9], confs: confsOf(m)}
 	}
 }
 
@@ -356,26 +346,12 @@ func (r *Replica) informed() bool {
 			return true
 		}
 	}
-	if good, _, need := r.testimony(); good >= need {
+	if !slices.ContainsFunc(r.testimonies(), func(t testimony) bool { return t.good < t.need }) {
 		return true
 	}
 	// Any one member may be the last that has it. What nobody has any more is lost.
 	_, silent := r.Missing()
 	return len(silent) == 0 && len(r.electorate()) > 0
-}
-
-// testimony counts the answers of the electorate from sound storage, and from copies with those who are waived. An entry that was committed is on a majority, so one of
-// any need sound members has it. A sole voter's learner may be a voter that it has forgotten.
-func (r *Replica) testimony() (good, copies, need int) {
-	voters := r.electorate()
-	for _, id := range voters {
-		if w, ok := r.trust.heard[id]; w.worth == oldCopy || !ok && slices.Contains(r.trust.waived, id) {
-			copies++
-		} else if ok {
-			good++
-		}
-	}
-	return good, copies, len(voters) + 1 - quorum.Needed(len(voters)+1) + 1
 }
 
 // barVotes gives up the votes of all terms that anybody has seen: this replica may have voted in them.
