@@ -16,7 +16,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          crm_simulate crm_standby crm_ticket crm_verify fence_disk crmadmin ha_logger iso8601 pacemakerd stonith_admin
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-lab lab-all test-services test-upgrade test-web check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build demo test test-lab lab-all test-services test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -50,6 +50,9 @@ RELEASES = e06aad3 f22d065
 
 test-web: build ## the page of "crm web" in a real Chromium, with three daemons on loopback; SHOTS=DIR leaves screenshots there
 	@SHOTS='$(SHOTS)' GO='$(GO)' sh .ci/web
+
+test-endian: ## the tests of the storage on a big-endian processor, s390x under qemu-user, which root gets installed
+	@GO='$(GO)' .ci/endian
 
 test-upgrade: build ## three nodes of each release, exchanged node by node to this version, back and again, under load (no root)
 	@GO="$(GO)" sh .ci/releases $(RELEASES)

@@ -56,7 +56,7 @@ func (d *instance) health(out *api.Local, alerts []cib.Alert, now time.Time) {
 	} else {
 		h.DiskFree, h.DiskSize = st.Bavail*uint64(st.Bsize), st.Blocks*uint64(st.Bsize)
 		if h.DiskFree < lowDisk {
-			warn("the disk of %s is nearly full: %d MiB are free; the node ends when it cannot write its log", d.paths.nodeDir(), h.DiskFree>>20)
+			warn("the disk of %s is nearly full: %d MiB are free; the node ends when the reserve of its log is used up", d.paths.nodeDir(), h.DiskFree>>20)
 		}
 	}
 	for _, err := range []error{d.checkKeys(), checkConfigFile(d.paths.ConfigFile()), server.CheckFolder(d.paths.Socket())} {

@@ -17,7 +17,7 @@ import (
 
 // Limits of what is looked at before anything is begun.
 const (
-	// minFree is what must be free on the disk of the state to start: the raft log and the audit log grow in steps
+	// minFree is what must be free on the disk of the state to start, unless the raft log has its reserve: the raft log and the audit log grow in steps
 	// of a few megabytes, and a node whose disk is full ends.
 	minFree = 32 << 20
 	// maxJoinClock is how far the clock of a joining node may be off. Certificates begin that much in the past.

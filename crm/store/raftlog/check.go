@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"math/bits"
 )
 
 // The layout of a bbolt file, as its documentation and its format version 2 have it.
@@ -28,6 +29,9 @@ const (
 	bucketsInFile  = 2
 	maxPageOfEntry = (maxEntryBytes / pageSize) + 16
 )
+
+// native is the byte order of the file: bbolt writes its structures as they are in memory.
+var native = binary.NativeEndian
 
 // pageChecker walks every page that is reachable from the newest meta page.
 type pageChecker struct {
@@ -53,24 +57,26 @@ func checkPages(r io.ReaderAt, size int64) (txid uint64, err error) {
 		if _, err := r.ReadAt(b[:], int64(i)*pageSize); err != nil {
 			return 0, &FatalError{Op: "read " + logFile, Err: err}
 		}
-		le := binary.LittleEndian
-		if id, flags := le.Uint64(b[:]), le.Uint16(b[8:]); id != uint64(i) || flags != flagMeta {
+		if bits.ReverseBytes32(native.Uint32(b[pageHeader:])) == boltMagic {
+			return 0, bad(uint64(i), "file was written by a processor with another byte order")
+		}
+		if id, flags := native.Uint64(b[:]), native.Uint16(b[8:]); id != uint64(i) || flags != flagMeta {
 			return 0, bad(uint64(i), "page header of meta page %d says page %d, kind %#x", i, id, flags)
 		}
 		m := b[pageHeader:]
 		h := fnv.New64a()
 		h.Write(m[:metaChecked])
 		switch {
-		case le.Uint32(m) != boltMagic:
+		case native.Uint32(m) != boltMagic:
 			return 0, bad(uint64(i), "meta page %d does not start with the mark of a bbolt file", i)
-		case le.Uint32(m[4:]) != boltVersion:
-			return 0, bad(uint64(i), "meta page %d has format version %d, known is %d", i, le.Uint32(m[4:]), boltVersion)
-		case h.Sum64() != le.Uint64(m[metaChecked:]):
+		case native.Uint32(m[4:]) != boltVersion:
+			return 0, bad(uint64(i), "meta page %d has format version %d, known is %d", i, native.Uint32(m[4:]), boltVersion)
+		case h.Sum64() != native.Uint64(m[metaChecked:]):
 			return 0, bad(uint64(i), "checksum of meta page %d is wrong", i)
-		case le.Uint32(m[8:]) != pageSize:
-			return 0, bad(uint64(i), "meta page %d has the page size %d, must be %d", i, le.Uint32(m[8:]), pageSize)
+		case native.Uint32(m[8:]) != pageSize:
+			return 0, bad(uint64(i), "meta page %d has the page size %d, must be %d", i, native.Uint32(m[8:]), pageSize)
 		}
-		metas[i] = meta{root: le.Uint64(m[16:]), freelist: le.Uint64(m[32:]), hwm: le.Uint64(m[40:]), txid: le.Uint64(m[48:])}
+		metas[i] = meta{root: native.Uint64(m[16:]), freelist: native.Uint64(m[32:]), hwm: native.Uint64(m[40:]), txid: native.Uint64(m[48:])}
 	}
 	newest, older := metas[0], metas[1]
 	if newest.txid < older.txid {
@@ -111,7 +117,7 @@ func (c *pageChecker) tree(id uint64, root bool, low, high []byte, depth int) er
 	if _, err := c.r.ReadAt(head[:], int64(id)*pageSize); err != nil {
 		return &FatalError{Op: "read " + logFile, Err: err}
 	}
-	overflow := uint64(binary.LittleEndian.Uint32(head[12:]))
+	overflow := uint64(native.Uint32(head[12:]))
 	if overflow > maxPageOfEntry || id+overflow >= c.hwm {
 		return c.bad(id, "page goes on for %d pages, beyond the %d used ones", overflow, c.hwm)
 	}
@@ -125,7 +131,7 @@ func (c *pageChecker) tree(id uint64, root bool, low, high []byte, depth int) er
 	if _, err := c.r.ReadAt(b, int64(id)*pageSize); err != nil {
 		return &FatalError{Op: "read " + logFile, Err: err}
 	}
-	if got := binary.LittleEndian.Uint64(b); got != id {
+	if got := native.Uint64(b); got != id {
 		return c.bad(id, "page says that it is page %d", got)
 	}
 	els, end, err := c.elements(id, b)
@@ -168,7 +174,7 @@ func (c *pageChecker) bucket(id uint64, e pageElement) error {
 	if len(e.value) < bucketHeader {
 		return c.bad(id, "header of bucket %s has %d bytes", name, len(e.value))
 	}
-	if page := binary.LittleEndian.Uint64(e.value); page != 0 {
+	if page := native.Uint64(e.value); page != 0 {
 		if len(e.value) != bucketHeader {
 			return c.bad(id, "header of bucket %s has %d bytes", name, len(e.value))
 		}
@@ -178,7 +184,7 @@ func (c *pageChecker) bucket(id uint64, e pageElement) error {
 	if len(inline) < pageHeader {
 		return c.bad(id, "bucket %s has %d bytes of content", name, len(inline))
 	}
-	if o := binary.LittleEndian.Uint32(inline[12:]); o != 0 {
+	if o := native.Uint32(inline[12:]); o != 0 {
 		return c.bad(id, "bucket %s inside a page says that it has %d more pages", name, o)
 	}
 	els, _, err := c.elements(id, inline)
@@ -202,8 +208,7 @@ type pageElement struct {
 
 // elements gives the elements of a page, whose slices lie within b, and where the content ends.
 func (c *pageChecker) elements(id uint64, b []byte) ([]pageElement, int, error) {
-	le := binary.LittleEndian
-	kind, count := le.Uint16(b[8:]), int(le.Uint16(b[10:]))
+	kind, count := native.Uint16(b[8:]), int(native.Uint16(b[10:]))
 	end := pageHeader + count*elementSize
 	if end > len(b) {
 		return nil, 0, c.bad(id, "%d elements do not fit", count)
@@ -222,9 +227,9 @@ func (c *pageChecker) elements(id uint64, b []byte) ([]pageElement, int, error) 
 		e := &els[i]
 		var pos, klen, vlen uint32
 		if kind == flagLeaf {
-			e.flags, pos, klen, vlen = le.Uint32(h), le.Uint32(h[4:]), le.Uint32(h[8:]), le.Uint32(h[12:])
+			e.flags, pos, klen, vlen = native.Uint32(h), native.Uint32(h[4:]), native.Uint32(h[8:]), native.Uint32(h[12:])
 		} else {
-			e.branch, pos, klen, e.child = true, le.Uint32(h), le.Uint32(h[4:]), le.Uint64(h[8:])
+			e.branch, pos, klen, e.child = true, native.Uint32(h), native.Uint32(h[4:]), native.Uint64(h[8:])
 		}
 		from := uint64(at) + uint64(pos)
 		to := from + uint64(klen) + uint64(vlen)

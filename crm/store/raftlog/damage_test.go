@@ -79,7 +79,7 @@ func usedLog(t testing.TB) (files, string) {
 func usedEnd(db []byte) int {
 	hwm := uint64(0)
 	for i := range 2 {
-		hwm = max(hwm, binary.LittleEndian.Uint64(db[i*pageSize+pageHeader+40:]))
+		hwm = max(hwm, binary.NativeEndian.Uint64(db[i*pageSize+pageHeader+40:]))
 	}
 	return int(hwm) * pageSize
 }

@@ -16,10 +16,11 @@
 //	lock                            locked (flock) while the log is open
 //	log.db                          bbolt, page size 4096, without a stored free list
 //	snapshot-<index>-<term>         16 hexadecimal digits each; the newest snapshot
+//	spare                           empty; has the blocks for the next snapshot; see reserve.go
 //	seal                            when log.db was made here; see seal.go
 //	*.tmp                           left over by a crash, removed by Open
 //
-// Numbers are little endian except in keys. CRC32C is the Castagnoli polynomial.
+// Numbers are little endian except in keys; those of bbolt's own structures are in the order of the processor. CRC32C is the Castagnoli polynomial.
 //
 // Bucket "entries": the key is the index (8 bytes, big endian), the value
 //

@@ -107,6 +107,9 @@ type Log struct {
 	lock       *lockfile.Lock
 	db         *bolt.DB
 
+	// used is how many bytes of the file were in use at the last save, and reserved how many have their blocks. Saving guards them.
+	used, reserved int64
+
 	saving sync.Mutex // held during a whole Save, Retire or Close; guards db's write side
 
 	mu       sync.RWMutex // guards the fields below; never held across I/O of a save
@@ -440,6 +443,10 @@ func (l *Log) Save(s replica.Save) error {
 	if err := l.commit(s, nil); err != nil {
 		return l.fail("save", err)
 	}
+	if s.Snapshot != nil || l.reserved == 0 {
+		l.reserveSnapshot() // first, since the former snapshot has just given its blocks back
+	}
+	l.reserveEntries()
 	return nil
 }
 
@@ -710,7 +717,7 @@ func (l *Log) write(tx *bolt.Tx, old, next *view, s *replica.Save, id *Identity)
 			return err
 		}
 	}
-	next.txid = uint64(tx.ID())
+	next.txid, l.used = uint64(tx.ID()), tx.Size()
 	rec, err := encodeState(&next.state)
 	if err != nil {
 		return err

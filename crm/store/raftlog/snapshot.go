@@ -91,7 +91,11 @@ func writeSnapshot(dir string, m *snapshotMark, data []byte) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.WriteDurably(filepath.Join(dir, snapshotName(m.index, m.term)), 0o600, header, data)
+	name := snapshotName(m.index, m.term)
+	if spare, err := takeSpare(dir, name+tempSuffix); err == nil {
+		return fillSpare(spare, filepath.Join(dir, name), header, data)
+	}
+	return atomicfile.WriteDurably(filepath.Join(dir, name), 0o600, header, data)
 }
 
 // readSnapshot reads the file which the mark describes and checks every byte of it.

@@ -1,0 +1,90 @@
+package raftlog
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// The log shares its disk with the audit log and with whatever else is in /var, and a node that cannot write it ends. So the
+// blocks for its next entries and for its next snapshot are allocated ahead, beyond the ends of the files (fallocate(2),
+// FALLOC_FL_KEEP_SIZE). They belong to these files, and no other writer can take them, not even root.
+//
+// Without the reserve the log works as long as the disk has room. So an allocation that fails, on a disk that is full or on a
+// file system that cannot do it, is no error.
+
+const (
+	// spareFile is empty and holds the blocks for the next snapshot, whose file it becomes.
+	spareFile = "spare"
+	// entryReserve is the room ahead of the last used page of logFile. A snapshot is taken after as many bytes of entries, and
+	// from then on their pages are used again.
+	entryReserve = 16 << 20
+	// snapshotReserve is the room for the next snapshot beyond twice the size of the present one.
+	snapshotReserve = 1 << 20
+)
+
+// reserveEntries renews the room ahead of the used bytes of logFile when a quarter of it is gone. The caller holds saving.
+func (l *Log) reserveEntries() {
+	if l.used+entryReserve*3/4 <= l.reserved {
+		return
+	}
+	if allocate(filepath.Join(l.dir, logFile), 0, l.used+entryReserve) == nil {
+		l.reserved = l.used + entryReserve
+	}
+}
+
+// reserveSnapshot makes room for the next snapshot. The present one gets as much, which it leaves to the one after that. The
+// caller holds saving.
+func (l *Log) reserveSnapshot() {
+	m := &l.view.snapshot
+	size := 2*int64(m.size) + snapshotReserve
+	_ = allocate(filepath.Join(l.dir, spareFile), os.O_CREATE, size)
+	if m.index > 0 {
+		_ = allocate(filepath.Join(l.dir, snapshotName(m.index, m.term)), 0, size)
+	}
+}
+
+// takeSpare opens the spare file under a temporary name, so that Open removes what a crash leaves of it.
+func takeSpare(dir, temporary string) (*os.File, error) {
+	name := filepath.Join(dir, temporary)
+	if err := os.Rename(filepath.Join(dir, spareFile), name); err != nil {
+		return nil, err
+	}
+	return os.OpenFile(name, os.O_WRONLY, 0)
+}
+
+// fillSpare writes a snapshot into the spare file, closes that and gives it its name, durably.
+func fillSpare(f *os.File, name string, header, data []byte) error {
+	_, headerErr := f.Write(header)
+	_, dataErr := f.Write(data)
+	if err := errors.Join(headerErr, dataErr, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), name); err != nil {
+		return err
+	}
+	return syncDir(filepath.Dir(name))
+}
+
+// allocate gives a file the blocks for its first size bytes, and leaves its length as it is.
+func allocate(name string, flag int, size int64) error {
+	f, err := os.OpenFile(name, os.O_WRONLY|flag, 0o600)
+	if err != nil {
+		return err
+	}
+	err = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, size)
+	if cerr := f.Close(); err == nil {
+		err = cerr
+	}
+	return err
+}
+
+// HasReserve reports whether the log in dir can grow although its disk is full.
+func HasReserve(dir string) bool {
+	const blockSize = 512 // the unit of st_blocks
+	var st unix.Stat_t
+	err := unix.Stat(filepath.Join(dir, logFile), &st)
+	return err == nil && st.Blocks*blockSize >= st.Size+allocBytes
+}
