@@ -529,7 +529,7 @@ func (s *Server) local(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 		}
 	}
 	if sightOf(r) == seesPart { // these name resources
-		l.Deferred, l.Decision, l.Warnings = nil, "", nil
+		l.Deferred, l.Decision, l.Warnings, l.Troubles = nil, "", nil, nil
 	}
 	return write(w, r, l)
 }

@@ -55,7 +55,7 @@ func (c *client) ask() {
 	}
 	c.proc, c.waiting, c.asked = p, true, w.now
 	turn := c.turn
-	w.after(clientTimeout, func() {
+	w.after(clientTimeout+paceOfWrite*w.recentPace(), func() {
 		if c.turn == turn && c.waiting {
 			c.unknown++
 			c.next()

@@ -84,10 +84,10 @@ func (w *world) oldDisks() {
 	n := len(w.machines)
 	list := w.rng.Perm(n)[:1+w.rng.IntN(n-1)]
 	// Where a majority was set back without a trace, and the others come too late, nobody can know.
-	copied := len(list) >= quorum.Needed(n) || w.chance(50)
+	copied := len(list) >= quorum.Needed(w.fullVoters()) || w.chance(50)
 	for _, i := range list {
 		// A copy from when there were fewer voters is a majority of its own, such as that of a survivor of two.
-		copied = copied || old[w.machines[i]] != nil && old[w.machines[i]].Voters() != n
+		copied = copied || old[w.machines[i]] != nil && old[w.machines[i]].Voters() != w.fullVoters()
 	}
 	w.hit("disks lost")
 	for _, m := range w.machines {
@@ -189,6 +189,15 @@ func (w *world) loseDisk(m *machine, why string, spoil func() error) {
 	w.regain(why)
 }
 
+// fullVoters is how many vote when all machines are there: two, or an odd number.
+func (w *world) fullVoters() int {
+	n := min(len(w.machines), quorum.MaxVoters)
+	if n > 2 && n%2 == 0 {
+		n--
+	}
+	return n
+}
+
 // unhealthy says what keeps the cluster from losing a disk; "" = nothing does.
 func (w *world) unhealthy() string {
 	for _, m := range w.machines {
@@ -199,8 +208,8 @@ func (w *world) unhealthy() string {
 			return m.name + " is not well"
 		case !p.n.Fresh():
 			return m.name + " is not caught up"
-		case len(p.n.Members().Voters) != len(w.machines):
-			return m.name + " does not see all vote"
+		case len(p.n.Members().Voters) != w.fullVoters():
+			return m.name + " does not see all vote that can"
 		}
 	}
 	for _, k := range w.allPaths() {

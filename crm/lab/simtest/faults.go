@@ -99,7 +99,7 @@ func (w *world) heal() {
 	w.power.refuse, w.power.crash, w.power.lies, w.power.slow = false, false, false, 0
 	w.slowest, w.slowUntil = 0, w.now
 	for _, m := range w.machines {
-		m.fsync, m.diskFails, m.hangs = usualFsync, false, false
+		m.fsync, m.steady, m.diskFails, m.hangs = usualFsync, false, false, false
 		m.setApart(false, false)
 		if m.noPower, m.noProcess = false, false; m.frozen {
 			m.powerOff("somebody resets it")

@@ -14,7 +14,7 @@ const (
 // maxNodes is the size of the largest cluster that can be judged.
 const maxNodes = 9
 
-// core is a majority of the voters that is fully connected, with processes that run and disks that work: whatever the
+// core is a majority of the voters that is fully connected, with processes that run and disks that work, however slowly: whatever the
 // others do, it has to get on.
 type core struct {
 	members uint          // bit per machine
@@ -25,7 +25,7 @@ type core struct {
 // sound reports whether the machine can belong to a core.
 func (m *machine) sound() bool {
 	p := m.proc
-	return p != nil && m.w.now >= p.pausedUntil && !p.leaving && !m.refused && !m.mute && !m.diskFails && !m.hangs && !m.diskLost && m.fsync == usualFsync
+	return p != nil && m.w.now >= p.pausedUntil && !p.leaving && !m.refused && !m.mute && !m.diskFails && !m.hangs && !m.diskLost
 }
 
 // clear reports whether packets pass between two machines on all links, both ways and without loss.
@@ -45,12 +45,14 @@ func (c *checker) liveness() {
 	if best != c.core.members || lives != c.core.life {
 		c.core = core{members: best, life: lives, since: w.now}
 	}
-	if best == 0 || w.now < c.core.since+coreSettles {
+	pace := w.recentPace()
+	settled := c.core.since + coreSettles + paceOfElection*pace
+	if best == 0 || w.now < settled {
 		return
 	}
 	w.hit("core at work")
 	for _, cl := range w.clients {
-		if cl.waiting && best&(1<<cl.proc.m.index) != 0 && w.now > max(cl.asked, c.core.since+coreSettles)+writeLimit {
+		if cl.waiting && best&(1<<cl.proc.m.index) != 0 && w.now > max(cl.asked, settled)+writeLimit+paceOfWrite*pace {
 			w.violate("I19", "%s has waited for %v for an answer of %s, though a majority of the voters is well and connected for %v",
 				cl.id, w.now-cl.asked, cl.proc.m.name, w.now-c.core.since)
 		}
@@ -63,7 +65,7 @@ func (c *checker) largestCore() (best uint, lives [maxNodes]int) {
 	if len(w.machines) > len(lives) { // all subsets are tried, so I19 is for small clusters
 		return 0, lives
 	}
-	if w.net.loss+w.net.late > 0 || w.net.delay != usualDelay {
+	if w.net.loss+w.net.late > 0 {
 		return 0, lives
 	}
 	voters := w.voters()

@@ -65,6 +65,8 @@ type Config struct {
 	Tools bool
 	// Lasting has the faults followed by some that strike one machine and stay.
 	Lasting bool
+	// Slow makes disks, links and the fence device slow for good, in place of the faults.
+	Slow bool
 	// Only, when not empty, restricts the faults to those with these names; Keep, when not nil, to those with these numbers
 	// in the schedule that the other fields give.
 	Only []string
@@ -158,6 +160,9 @@ func (w *world) scenario() {
 	if cfg.Nodes == 2 && w.power.kind == fenceWatchdog {
 		w.power.kind = fencePlain // without a majority time proves nothing
 	}
+	if cfg.Slow && w.power.kind == fenceWatchdog {
+		w.power.kind = fencePlain // a machine that gets no lease within its watchdog's time is reset, as it must be
+	}
 	w.thinking = [...]time.Duration{time.Millisecond, 50 * time.Millisecond, maxThinking}[w.rng.IntN(3)]
 	for i := range cfg.Nodes {
 		w.machines = append(w.machines, &machine{w: w, index: i, name: fmt.Sprintf("n%d", i+1), disk: simdisk.New(), services: map[string]*service{}, started: map[string]agents.Start{}, runs: map[string]*run{},
@@ -191,6 +196,8 @@ func (w *world) scenario() {
 	case cfg.script != nil:
 		w.checks.calm = false
 		cfg.script(w)
+	case cfg.Slow:
+		w.slowWorld()
 	case cfg.Faults > 0:
 		w.checks.calm = false
 		if w.faults(); cfg.Lasting && w.err == nil {

@@ -29,6 +29,7 @@ var (
 	longFlag  = flag.Bool("long", false, "with -seed or -many: runs of an hour, as make sim has them")
 	briefFlag = flag.Bool("brief", false, "with -seed or -many: few faults that end, and then some that stay")
 	onlyFlag  = flag.String("only", "", "with -seed or -many: only the faults with these names, with commas between them")
+	slowFlag  = flag.Bool("slow", false, "with -seed or -many: disks, links and the fence device are slow for good")
 	manyFlag  = flag.Uint64("many", 0, "survey so many seeds, once each, and count what broke")
 )
 
@@ -73,6 +74,8 @@ func chosen(seed uint64) Config {
 		cfg = long(seed)
 	} else if *briefFlag {
 		cfg = brief(seed)
+	} else if *slowFlag {
+		cfg = slow(seed)
 	}
 	if *nodesFlag != 0 {
 		cfg.Nodes = *nodesFlag

@@ -35,8 +35,8 @@ func TestSlowDisks(t *testing.T) {
 
 func (w *world) withSlowDisks(who string, save time.Duration) {
 	old := w.leader()
-	slow := map[string][]*machine{"leader": {old}, "follower": {w.machines[(old.index+1)%len(w.machines)]}, "all": w.machines}[who]
-	w.slowDisks(save, slow...)
+	slowed := map[string][]*machine{"leader": {old}, "follower": {w.machines[(old.index+1)%len(w.machines)]}, "all": w.machines}[who]
+	w.slowDisks(save, slowed...)
 	elections := w.hits["leader"]
 	if w.undisturbed(45 * time.Second); w.err != nil {
 		return
@@ -50,7 +50,7 @@ func (w *world) withSlowDisks(who string, save time.Duration) {
 		text := strings.Join(m.proc.n.Warnings(), "; ")
 		for _, o := range w.machines {
 			named := strings.Contains(text, "the disk of "+o.name+" is slow")
-			w.want(named == slices.Contains(slow, o), "%s warns %q, which is wrong about %s", m.name, text, o.name)
+			w.want(named == slices.Contains(slowed, o), "%s warns %q, which is wrong about %s", m.name, text, o.name)
 		}
 	}
 }
@@ -119,4 +119,33 @@ func TestSlowElection_NoLease(t *testing.T) {
 		w.want(m.feedUntil <= lease, "the lease of %s grew by %v without a leader", m.name, m.feedUntil-lease)
 	}}
 	fail(t, simulate(t, cfg), cfg)
+}
+
+// slow is the configuration of a seed in which disks, links and the fence device are slow for good.
+func slow(seed uint64) Config {
+	return Config{Seed: seed, Nodes: 2 + int(seed%5), Slow: true}
+}
+
+// TestSlowWorlds: whatever is slow, nothing is stopped or fenced for it, and services come back after a fault.
+func TestSlowWorlds(t *testing.T) {
+	for seed := uint64(1); seed <= 8; seed++ {
+		cfg := slow(seed)
+		fail(t, simulate(t, cfg), cfg)
+	}
+}
+
+// TestDiskLosses_EvenSizes: disks are lost where one of the nodes has no vote.
+func TestDiskLosses_EvenSizes(t *testing.T) {
+	for _, nodes := range []int{4, 6} {
+		cfg := Config{Seed: 1, Nodes: nodes, script: func(w *world) {
+			w.oldDisk()
+			w.oldDisks()
+			w.wipedDisk()
+		}}
+		r := simulate(t, cfg)
+		fail(t, r, cfg)
+		if r.Hits["disk lost"] != 2 || r.Hits["disks lost"] != 1 {
+			t.Errorf("%d nodes lost single disks %d times and several %d times, want 2 and 1", nodes, r.Hits["disk lost"], r.Hits["disks lost"])
+		}
+	}
 }

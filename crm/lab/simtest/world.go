@@ -109,6 +109,8 @@ type world struct {
 	// retired names the machines that are off for good and no members any more. They still have their plugs.
 	retired []string
 
+	recent recentPace
+
 	hash uint64
 	log  []string // newest lines last, bounded by maxLog
 	cut  int      // lines dropped before log
