@@ -97,8 +97,8 @@ func fail(t *testing.T, r *Report, cfg Config) {
 	}
 	first := r.Err
 	cfg, r = Shrink(cfg, r, shrinkTries, func(c Config) *Report { return simulate(t, c) })
-	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/lab/simtest -run 'TestSeed$' -seed %d -nodes %d -long=%v -brief=%v -only %q -keep %s",
-		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, cfg.Long > 0, cfg.Long == 0 && cfg.Lasting, strings.Join(cfg.Only, ","), keepText(cfg.Keep))
+	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/lab/simtest -run 'TestSeed$' -seed %d -nodes %d -long=%v -brief=%v -slow=%v -only %q -keep %s",
+		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, cfg.Long > 0, cfg.Long == 0 && cfg.Lasting, cfg.Slow, strings.Join(cfg.Only, ","), keepText(cfg.Keep))
 }
 
 // keepText and keepList are the two forms of the flag -keep.
