@@ -442,7 +442,11 @@ func (m *machine) stuck(name string) bool {
 
 // slowDevice is how much longer the services of one of two voters may run on: as long as the last fencing took by the history, where that is
 // more than is allowed for a first one. The leader has such a head start.
+// In a slow world they also run on for as long as its own fencing of the other one takes.
 func slowDevice(p *process) time.Duration {
+	if w := p.m.w; w.cfg.Slow && len(p.n.Members().Voters) == 2 {
+		return w.power.slow
+	}
 	for _, r := range slices.Backward(p.n.State().Fencing) {
 		if took := time.Duration(r.Ended-r.Started) * time.Millisecond; r.OK && !r.Late && r.Started > 0 {
 			if took <= timing.FirstHeadStart || len(p.n.Members().Voters) != 2 {
