@@ -243,8 +243,8 @@ type RevokeRequest struct {
 // ResourceOrder tells what to do with a resource.
 type ResourceOrder struct {
 	Resource string `json:"resource"`
-	Order    string `json:"order"`              // start, stop, restart, promote, demote, move, ban, clear (takes back moves and bans), manage, unmanage, maintenance, ready, cleanup, refresh
-	Node     string `json:"node,omitempty"`     // to move it to, or ban it from; restart, clear, cleanup and refresh are for this node only
+	Order    string `json:"order"`              // start, stop, restart, promote, demote, move, ban, clear (takes back moves and bans), manage, unmanage, maintenance, ready, cleanup, refresh, clearstate (you have seen that it is stopped on the node)
+	Node     string `json:"node,omitempty"`     // to move it to, or ban it from; restart, clear, cleanup, refresh and clearstate are for this node only
 	Reason   string `json:"reason,omitempty"`   // for the record
 	Lifetime int64  `json:"lifetime,omitempty"` // of a move or ban, in seconds; 0 = until it is cleared
 }

@@ -66,6 +66,7 @@ func (o *Outlook) Notices() []notice {
 			out = append(out, o.down(n))
 		}
 	}
+	out = append(out, o.claims()...)
 	out = append(out, o.failures()...)
 	out = append(out, o.Homeless()...)
 	out = append(out, o.work()...)

@@ -52,6 +52,7 @@ var Orders = []Order{
 	{Target: Resource, Name: "ready", Verb: acl.ResourceManage, run: setMeta("maintenance", "false")},
 	{Target: Resource, Name: "cleanup", Verb: acl.HistoryForget, TakesNode: true, run: forget(true)},
 	{Target: Resource, Name: "refresh", Verb: acl.HistoryForget, TakesNode: true, run: forget(false)},
+	{Target: Resource, Name: "clearstate", Verb: acl.FenceConfirm, TakesNode: true, run: confirmStopped},
 
 	{Target: Node, Name: "standby", Verb: acl.NodeStandby, run: standby},
 	{Target: Node, Name: "online", Verb: acl.NodeStandby, run: online},

@@ -30,15 +30,19 @@ func (w *world) leftAlone() bool {
 	return len(h.reasons) > 0 || h.ended > 0 && w.now < h.ended+stopLimit+slowStops
 }
 
-// leavesAlone reports whether a configuration has a node leave any service alone.
-func leavesAlone(doc *cib.Document, name string) bool {
+// leavesAlone reports whether the configuration that a process knows may have it leave a service running. An unmanaged resource can
+// hold up the stop of others. A service that migrates may be active on two nodes, and the maintenance of either makes it unmanaged.
+func (p *process) leavesAlone(service string) bool {
 	is := func(sets []cib.AttributeSet, name, value string) bool {
 		v, _ := cib.Value(sets, name)
 		return v == value
 	}
-	n := doc.Config.Node(name)
-	return is(doc.Config.Properties, "maintenance-mode", "true") || n != nil && is(n.Attributes, "maintenance", "true") ||
-		slices.ContainsFunc(doc.Config.Resources, func(r *cib.Resource) bool { return is(r.Meta, "is-managed", "false") })
+	c := &p.n.State().Document.Config
+	maintained := func(n cib.Node) bool {
+		return (n.Name == p.m.name || service == "vm") && is(n.Attributes, "maintenance", "true")
+	}
+	unmanaged := func(r *cib.Resource) bool { return is(r.Meta, "is-managed", "false") }
+	return is(c.Properties, "maintenance-mode", "true") || slices.ContainsFunc(c.Nodes, maintained) || slices.ContainsFunc(c.Resources, unmanaged)
 }
 
 // leaveAlone switches one reason on or off. change makes the change of the configuration from the newest state; nil = none is needed.

@@ -165,7 +165,7 @@ func (l *ledger) left(m *machine) {
 	for _, name := range l.order {
 		r := l.rows[name]
 		justArrived := m.proc.n.Alone() && r.arrived != 0 && l.w.now < r.arrived+arrivalLimit
-		if r.active[m.name] && !m.proc.leftAlone && !justArrived {
+		if r.active[m.name] && !m.proc.leavesAlone(name) && !justArrived {
 			l.w.violate("I2", "%s has left while %s is active on it", m.name, name)
 		}
 	}

@@ -83,7 +83,7 @@ func (c *checker) process(p *process) {
 			w.violate("I5", "%s: the state goes back from index %d to %d", p.m.name, p.index, s.Index)
 		}
 		c.handedOut(p, s)
-		c.configured(p, s)
+		c.refusedStart(p, s)
 		p.index = s.Index
 		c.compare(p, s)
 		sum := summary(s)
@@ -131,12 +131,8 @@ func (c *checker) process(p *process) {
 	}
 }
 
-// configured notes whether the configuration that a process knows has it leave something alone, and looks for the alarm by which a
-// leader reports that the dispatch check has refused its decision (I22).
-func (c *checker) configured(p *process, s *command.State) {
-	if s.Revision != p.revision {
-		p.revision, p.leftAlone = s.Revision, leavesAlone(s.Document, p.m.name)
-	}
+// refusedStart looks for the alarm by which a leader reports that the dispatch check has refused its decision (I22).
+func (c *checker) refusedStart(p *process, s *command.State) {
 	if st := s.Document.Status.Node(p.m.name); st != nil {
 		if text, raised := cib.Value(st.Attributes, command.StartRefusedAttribute); raised {
 			c.w.violate("I22", "a decision of %s went against the claims: %s", p.m.name, text)
@@ -474,7 +470,7 @@ func (c *checker) stops() {
 			if exclusive(name) && c.w.ledger.row(name).arrived+limit > c.w.now {
 				continue // its time counts from its arrival
 			}
-			if s := m.services[name]; s.active && !m.stuck(name) && !p.leftAlone {
+			if s := m.services[name]; s.active && !m.stuck(name) && !p.leavesAlone(name) {
 				c.w.violate("I8", "%s still runs %s %v after it lost contact with the majority", m.name, name, m.cutOff())
 			}
 		}

@@ -85,9 +85,6 @@ type process struct {
 
 	leaving bool // it was asked to leave
 
-	revision  uint64 // of the configuration seen last
-	leftAlone bool   // that configuration has the node leave a service alone
-
 	pausedUntil time.Duration
 	queue       []func() // inputs that wait for the end of a pause
 

@@ -35,6 +35,7 @@ func resourceLevel() *level {
 		{name: "clear", aliases: []string{"unmove", "unmigrate", "unban"}, args: "RESOURCE [NODE]", example: "crm resource clear web", help: "take back what move and ban did", run: (*Shell).cmdClear},
 		{name: "ban", args: "RESOURCE [NODE] [--for TIME] [force]", example: "crm resource ban web beta", help: "keep a resource off a node, until \"clear\"", run: (*Shell).cmdMove},
 		{name: "cleanup", args: "[RESOURCE] [NODE] [force]", example: "crm resource cleanup web", help: "forget failures and look at the resource again", run: (*Shell).cmdCleanup},
+		{name: "clearstate", args: "RESOURCE NODE", example: "crm resource clearstate db gamma", help: "confirm that a resource does not run on a node that cannot tell", run: (*Shell).cmdResourceClearstate},
 		{name: "refresh", args: "[RESOURCE] [NODE] [force]", example: "crm resource refresh web", help: "forget the whole history and look at the resource again", run: (*Shell).cmdCleanup},
 		{name: "failcount", args: "RESOURCE show|set|delete NODE [VALUE]", example: "crm resource failcount web show alpha", help: "fail counts", run: (*Shell).cmdFailcount},
 		{name: "manage", args: "RESOURCE", example: "crm resource manage web", help: "let the cluster start and stop a resource again", run: (*Shell).cmdManage},
