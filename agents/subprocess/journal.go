@@ -127,14 +127,7 @@ func (l *Launcher) recoverFrom(journal string) ([]Interrupted, error) {
 			return found, fmt.Errorf("journal of runs: %w", err)
 		}
 		if mark, run, ok := parseEntry(text); ok {
-			l.mu.Lock()
-			dir := l.group.dir
-			l.mu.Unlock()
-			group := ""
-			if dir != "" {
-				group = dir + "/" + mark
-			}
-			run.Leftover = l.KillRun(group, mark)
+			run.Leftover = l.killMark(mark)
 			found = append(found, run)
 		}
 		if err := os.Remove(path); err != nil {
@@ -144,11 +137,15 @@ func (l *Launcher) recoverFrom(journal string) ([]Interrupted, error) {
 	return found, nil
 }
 
+func isMark(text string) bool {
+	return len(text) == 2*markBytes && strings.Trim(text, "0123456789abcdef") == ""
+}
+
 // parseEntry reads a file of the journal; ok is false where no run has it. One that was cut while it was written is of a
 // run that has not begun.
 func parseEntry(text []byte) (mark string, run Interrupted, ok bool) {
 	lines := strings.SplitN(string(text[:min(len(text), maxEntry)]), "\n", 4)
-	if len(lines) < 4 || len(lines[0]) != 2*markBytes || strings.Trim(lines[0], "0123456789abcdef") != "" {
+	if len(lines) < 4 || !isMark(lines[0]) {
 		return "", Interrupted{}, false
 	}
 	return lines[0], Interrupted{Path: lines[1], Label: lines[2]}, true

@@ -109,6 +109,9 @@ const agentLabel = "agent "
 func (l *Launcher) RunAgent(ctx context.Context, req agents.Request, program Program, spec Spec, secrets map[string]agents.Secret, output int) (agents.Result, agents.Execution) {
 	spec.Path, spec.Timeout, spec.Tail = program.Path, req.Timeout, max(resultTail, min(2*output, MaxTail))
 	spec.Label = agentLabel + fmt.Sprintf("%s %s %s", req.Resource, req.Operation, req.ID)
+	if req.Operation == agents.OpStart && req.Agent.Class != agents.ClassFence {
+		spec.owner = req.Resource
+	}
 	exe := agents.Execution{File: program.Path, SHA256: program.SHA256, Args: spec.Args, UID: os.Geteuid()}
 	if spec.User != nil {
 		exe.UID = int(spec.User.UID)
@@ -171,6 +174,7 @@ func (l *Launcher) RunAgent(ctx context.Context, req agents.Request, program Pro
 	if o.Leftover > 0 {
 		res.Reason = withReason(res.Reason, fmt.Sprintf("%d processes did not die of SIGKILL", o.Leftover))
 	}
+	l.endDetached(&req, &res)
 	return res, exe
 }
 

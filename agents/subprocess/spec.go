@@ -34,6 +34,9 @@ type Spec struct {
 	// Started, if not nil, is called with the pid and control group once the program runs.
 	Started func(pid int, cgroup, mark string)
 
+	// owner is the resource whose stop ends what the program has detached from its process group, if the timeout passes; "" = that is
+	// killed with the rest.
+	owner  string
 	script *os.File // becomes descriptor 3; nil = there is none
 }
 

@@ -9,7 +9,8 @@
 //     can be written (version 2, else version 1).
 //   - A deadline. When it passes, or the context ends, the process group gets SIGTERM, after the grace time
 //     (or as soon as the main process is gone) every process of the run gets SIGKILL: through the control
-//     group, or, without one, by process group, session, descent and mark.
+//     group, or, without one, by process group, session, descent and mark. Of an agent's start that times out only the
+//     process group is killed; the rest is when the resource has stopped (detached.go).
 //   - The run ends when its main process ends, also where a daemon that it started holds the pipes. What
 //     such a daemon writes later is read and thrown away, since closing the pipe would kill it by SIGPIPE.
 //   - Bounded output: the beginning of standard output and the end of both streams are kept, the rest is
@@ -91,10 +92,11 @@ type Config struct {
 
 // Launcher starts programs. Make it with New.
 type Launcher struct {
-	group   cgroup
-	journal journal
-	asker   *Credential
-	asked   func(agents.Ref, Program, *Credential, *Outcome)
+	group    cgroup
+	journal  journal
+	detached detached
+	asker    *Credential
+	asked    func(agents.Ref, Program, *Credential, *Outcome)
 
 	// starting is held while a process is started and while orphans are reaped, so that a process which was
 	// started but is not yet in mains is never taken for an orphan.
@@ -135,6 +137,10 @@ func New(cfg Config) (*Launcher, error) {
 		if err := CurrentOwner().Check(cfg.Journal, info); err != nil {
 			return nil, fmt.Errorf("journal of runs: %w", err)
 		}
+	}
+	l.detached.dir = cfg.Journal
+	if err := l.detached.load(); err != nil {
+		return nil, fmt.Errorf("journal of runs: %w", err)
 	}
 	if group.version == 0 || os.Getpid() == 1 { // the first process of a container gets orphans anyway
 		if err := l.becomeReaper(); err != nil {
@@ -234,7 +240,11 @@ func (l *Launcher) finish(ctx context.Context, r *run) Outcome {
 		}
 		wait.Stop()
 		o.Killed = true
-		o.Leftover = l.killTree(r)
+		if o.TimedOut && r.spec.owner != "" && l.detached.add(r.spec.owner, r.mark) == nil {
+			_ = unix.Kill(-r.pid, unix.SIGKILL)
+		} else {
+			o.Leftover = l.killTree(r)
+		}
 		last := time.NewTimer(killWait)
 		select {
 		case <-r.exited:
