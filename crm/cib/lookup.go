@@ -3,6 +3,7 @@ package cib
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Node is the configuration of a node by its name; nil = it has none.
@@ -35,6 +36,11 @@ func (h *ResourceHistory) Active() bool {
 		return newest.Operation != "stop" && newest.Operation != "migrate_to"
 	}
 	return false
+}
+
+// IsConnectionAgent reports whether the agent is that of a connection to a remote node.
+func IsConnectionAgent(class, provider, typ string) bool {
+	return strings.EqualFold(class, "ocf") && strings.EqualFold(provider, "pacemaker") && strings.EqualFold(typ, "remote")
 }
 
 func at[T any](list []T, is func(*T) bool) *T {

@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/crm/store/replica"
+	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/transport"
 	"github.com/quorate/quorate/transport/keyring"
@@ -78,6 +79,9 @@ func initCluster(ctx context.Context, p Paths, r api.InitRequest, own opener, no
 		if p := cib.CheckSize(doc); p != nil {
 			return &server.StateError{Message: "initial configuration: " + p.String()}
 		}
+	}
+	if err := verify.CheckNew(doc); err != nil {
+		return &server.StateError{Message: "initial configuration: " + err.Error()}
 	}
 	ports := cib.PortSettings{}
 	if doc != nil {

@@ -36,6 +36,9 @@ func Try(c *Content, now time.Time) (*Trial, error) {
 	for _, p := range problems {
 		t.Warnings = append(t.Warnings, p.String())
 	}
+	for _, p := range verify.Unsupported(nil, t.Document) { // the backup is good; a cluster that lacks these refuses them
+		t.Warnings = append(t.Warnings, p.String())
+	}
 	for i := range doc.Config.Nodes {
 		if n := &doc.Config.Nodes[i]; command.FullNode(n) {
 			t.Nodes = append(t.Nodes, n.Name)

@@ -118,11 +118,6 @@ func (u *unpacker) capacities(sets []cib.AttributeSet) []model.Capacity {
 	return out
 }
 
-// isConnection reports whether the agent is that of a connection to a remote node.
-func isConnection(class, provider, typ string) bool {
-	return strings.EqualFold(class, "ocf") && strings.EqualFold(provider, "pacemaker") && strings.EqualFold(typ, "remote")
-}
-
 // guest is a guest node that a primitive's meta-attributes define.
 type guest struct {
 	name, launcher                           string
@@ -175,7 +170,7 @@ func (u *unpacker) impliedNodes() {
 	for _, cfg := range c.Doc.Config.Resources {
 		switch cfg.Kind {
 		case cib.Primitive:
-			if isConnection(cfg.Class, cfg.Provider, cfg.Type) && !named(cfg.Meta, "container") {
+			if cib.IsConnectionAgent(cfg.Class, cfg.Provider, cfg.Type) && !named(cfg.Meta, "container") {
 				add(cfg.ID)
 				continue
 			}

@@ -91,7 +91,11 @@ func (s *Shell) planFor(ctx context.Context, base *editor.Snapshot, doc *cib.Doc
 	if len(p.changes) == 0 {
 		return p, nil
 	}
-	if bad := editor.Errors(base.Doc, doc); len(bad) > 0 {
+	bad := editor.Errors(base.Doc, doc)
+	if base.State != nil {
+		bad = append(bad, verify.Unsupported(base.Doc, doc)...)
+	}
+	if len(bad) > 0 {
 		out := &errorList{}
 		for _, p := range bad {
 			out.errs = append(out.errs, errors.New(placed(file, p)))
