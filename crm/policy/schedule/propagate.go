@@ -64,6 +64,7 @@ func (s *scheduler) propagate() {
 		}
 	}
 	s.orderProbes()
+	s.orderRemoved()
 	c.Arrange()
 	s.listActing()
 	for i := len(c.Actions) - 1; i >= 0; i-- {

@@ -170,6 +170,7 @@ func (u *unpacker) anonymousInstance(n *model.Node, clone *model.Resource, base 
 func (u *unpacker) removedResource(n *model.Node, h *cib.ResourceHistory) *model.Resource {
 	c := u.c
 	cfg := &cib.Resource{Kind: cib.Primitive, ID: h.ID, Class: h.Class, Provider: h.Provider, Type: h.Type}
+	cfg.Operations.List = removedOperations(h)
 	r, err := u.expand(cfg, nil, "")
 	if err != nil {
 		u.errorf("history of %q on %q: %v", h.ID, n.Name, err)

@@ -226,7 +226,7 @@ func (u *unpacker) expand(cfg *cib.Resource, parent *model.Resource, suffix stri
 func (u *unpacker) flags(r *model.Resource) {
 	o, m := &u.c.Options, r.Meta
 	r.FenceDevice = r.Kind == cib.Primitive && strings.EqualFold(r.Class, "stonith")
-	r.Connection = r.Kind == cib.Primitive && isConnection(r.Class, r.Provider, r.Type)
+	r.Connection = r.Kind == cib.Primitive && cib.IsConnectionAgent(r.Class, r.Provider, r.Type)
 	guestConnection := r.Connection && m["container"] != ""
 
 	r.Priority = values.Score(m["priority"], 0)

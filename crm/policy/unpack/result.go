@@ -465,6 +465,9 @@ func (x *entries) onFail(e *cib.HistoryOp) values.Policy {
 	if policy == values.PolicyFence && m.Meta["on-fail"] == "" && x.brokenEverywhere(e) {
 		return values.PolicyBlock
 	}
+	if policy == values.PolicyFence && strings.HasPrefix(e.ExitReason, cib.NeverWorked) {
+		return values.PolicyBlock
+	}
 	return policy
 }
 

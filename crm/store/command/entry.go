@@ -184,6 +184,9 @@ type Dispatch struct {
 	Actions    []Pending `cbor:"4,keyasint"`
 	// Internal are actions that no node carries out: applying the entry does them.
 	Internal []InternalAction `cbor:"5,keyasint,omitempty"`
+	// Notifications are to follow the actions. Withdrawn are notify operations of recorded ones that nobody needs any more.
+	Notifications []Notification `cbor:"100,keyasint,omitempty" level:"4"`
+	Withdrawn     []Pending      `cbor:"101,keyasint,omitempty" level:"4"`
 }
 
 // InternalAction is an action that changes the state only: clearing fail counts, deleting history.

@@ -94,6 +94,12 @@ type State struct {
 	Claims []*Claim `cbor:"70,keyasint,omitempty" level:"4"`
 	// Lineage has the newest recoveries, oldest first.
 	Lineage []Recovery `cbor:"80,keyasint,omitempty" level:"4"`
+
+	// Notifications are those that instances of clones are still to get, oldest first.
+	Notifications []Notification `cbor:"100,keyasint,omitempty" level:"4"`
+	// Untried are the definitions that have not started anywhere yet, and Removed those that are gone. Both are sorted by resource.
+	Untried []Untried `cbor:"101,keyasint,omitempty" level:"4"`
+	Removed []Removed `cbor:"102,keyasint,omitempty" level:"4"`
 }
 
 // Member is a full node of the cluster.

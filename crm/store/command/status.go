@@ -208,6 +208,7 @@ func (n *State) dispatch(d *Dispatch, timeMS int64, out *Outcome) error {
 		n.Pending = slices.Concat(n.Pending, d.Actions)
 		out.Dispatched = d.Actions
 	}
+	n.oweNotifications(d)
 	if len(d.Internal) > 0 {
 		ed := cib.NewEditor(n.Document)
 		for _, a := range d.Internal {
@@ -434,6 +435,7 @@ func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
 	if r.Status == StatusCancelled {
 		return
 	}
+	n.notified(p)
 	h := ed.History(i, p.Resource, cib.ResourceHistory{ID: p.Resource, Class: p.Class, Provider: p.Provider, Type: p.Type})
 	op := entryOf(p, r)
 	if d := r.Ran; d != nil {
@@ -455,6 +457,7 @@ func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
 		ed.Record(i, h, op)
 		out.Failed = append(out.Failed, Failure{name, p.Resource, p.Task, p.IntervalMS, r.RC, r.Status, r.ExitReason})
 	case failed && !probe:
+		n.limitFencing(p, &op, &ed.State(i).History[h])
 		op.ID = p.Resource + "_last_failure_0"
 		ed.Record(i, h, op)
 		op.ID = entryID(p)

@@ -40,6 +40,8 @@ func PolicyDocument(s *State, leader string) *cib.Document {
 	}
 	migrations(ed)
 	s.awaited(ed)
+	s.describeRemoved(ed)
+	s.withoutConnections(ed)
 	d := *ed.Document()
 	armed := func(m Member) bool { _, armed := Watchdog(s, m.Name); return armed }
 	if _, relied := WatchdogTimeout(&d); relied && slices.ContainsFunc(s.Members, armed) {
@@ -116,7 +118,8 @@ func (s *State) Public() *State {
 		sec.Sealed, sec.Check = sealed, nil
 		p.Secrets[i] = sec
 	}
-	p.Access = nil // who may come from elsewhere is for who may see rights
+	p.Notifications = nil // they have the parameters of resources
+	p.Access = nil        // who may come from elsewhere is for who may see rights
 	return &p
 }
 

@@ -1,0 +1,56 @@
+package command
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/crm/cib"
+)
+
+// redefined keeps what the cluster must remember of the resources that a change of the configuration adds, changes or removes.
+func (n *State) redefined(before *cib.Configuration, timeMS int64) {
+	if n.Feature < Level4 {
+		return
+	}
+	was, now := differing(before.Resources, n.Document.Config.Resources)
+	n.markUntried(was, now)
+	n.keepRemoved(before, was, now, timeMS)
+}
+
+// differing returns, by id, the primitives and templates of two lists of resources, without most of those that are the same in both.
+func differing(before, after []*cib.Resource) (was, now map[string]*cib.Resource) {
+	for len(before) > 0 && len(after) > 0 && before[0] == after[0] {
+		before, after = before[1:], after[1:]
+	}
+	for len(before) > 0 && len(after) > 0 && before[len(before)-1] == after[len(after)-1] {
+		before, after = before[:len(before)-1], after[:len(after)-1]
+	}
+	byID := func(list []*cib.Resource) map[string]*cib.Resource {
+		found := map[string]*cib.Resource{}
+		for _, r := range leaves(list...) {
+			found[r.ID] = r
+		}
+		return found
+	}
+	return byID(before), byID(after)
+}
+
+// leaves lists the primitives and templates in resources, in order.
+func leaves(list ...*cib.Resource) (found []*cib.Resource) {
+	for _, r := range list {
+		if r.Kind == cib.Primitive || r.Kind == cib.Template {
+			found = append(found, r)
+		}
+		found = append(found, leaves(r.Members...)...)
+	}
+	return found
+}
+
+// sameDefinition reports whether two primitives or templates have the same agent and parameters.
+func sameDefinition(a, b *cib.Resource) bool {
+	samePair := func(x, y cib.NVPair) bool { return x.Name == y.Name && x.Value == y.Value && x.IDRef == y.IDRef }
+	sameSet := func(x, y cib.AttributeSet) bool {
+		return x.IDRef == y.IDRef && slices.EqualFunc(x.Pairs, y.Pairs, samePair)
+	}
+	return a.Class == b.Class && a.Provider == b.Provider && a.Type == b.Type && a.Template == b.Template &&
+		slices.EqualFunc(a.Params, b.Params, sameSet)
+}

@@ -1,0 +1,214 @@
+package command
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/crm/cib"
+)
+
+// Removed is how a primitive that is not configured any more was to be stopped. Without it the stop would have the default timeout, its
+// failure would have the node fenced whatever on-fail said, and the members of a group would all stop at once.
+type Removed struct {
+	Resource string `cbor:"1,keyasint"`
+	Time     int64  `cbor:"2,keyasint"` // of the removal, in milliseconds since 1970
+	// Attributes are what PolicyDocument adds to the history of the resource: see cib.RemovedOption and cib.RemovedAfter.
+	Attributes []cib.Attr `cbor:"3,keyasint"`
+}
+
+// keepRemovedFor is how long a Removed stays although no history has the resource: a node whose process starts anew may still find it.
+const keepRemovedFor = 24 * time.Hour
+
+// keepRemoved takes the configuration before a change, and the primitives that differ before and after it.
+func (n *State) keepRemoved(before *cib.Configuration, was, now map[string]*cib.Resource, timeMS int64) {
+	gone := map[string]bool{}
+	for id, r := range was {
+		if now[id] == nil && r.Kind == cib.Primitive {
+			gone[id] = true
+		}
+	}
+	list := n.stillRemoved(now, timeMS)
+	if len(gone) > 0 {
+		after := stopsAfter(before, gone)
+		templates := map[string]*cib.Resource{}
+		for _, r := range before.Resources {
+			if r.Kind == cib.Template {
+				templates[r.ID] = r
+			}
+		}
+		for id := range gone {
+			attrs := stopOptions(before, &n.Document.Config, was[id], templates[was[id].Template])
+			if names := after[id]; len(names) > 0 {
+				slices.Sort(names)
+				attrs = append(attrs, cib.Attr{Name: cib.RemovedAfter, Value: strings.Join(slices.Compact(names), " ")})
+			}
+			if len(attrs) > 0 {
+				list = append(slices.Clip(list), Removed{Resource: id, Time: timeMS, Attributes: attrs})
+			}
+		}
+		list = slices.SortedFunc(slices.Values(list), func(a, b Removed) int { return strings.Compare(a.Resource, b.Resource) })
+	}
+	n.Removed = list
+}
+
+// stillRemoved is State.Removed without what is configured again, and without what has ended long ago.
+func (n *State) stillRemoved(configured map[string]*cib.Resource, timeMS int64) []Removed {
+	var known map[string]bool
+	over := func(r Removed) bool {
+		if configured[r.Resource] != nil {
+			return true
+		}
+		if timeMS-r.Time < keepRemovedFor.Milliseconds() {
+			return false
+		}
+		if known == nil {
+			known = map[string]bool{}
+			for i := range n.Document.Status.Nodes {
+				for _, h := range n.Document.Status.Nodes[i].History {
+					known[configuredID(h.ID)] = true
+				}
+			}
+		}
+		return !known[r.Resource]
+	}
+	if !slices.ContainsFunc(n.Removed, over) {
+		return n.Removed
+	}
+	return slices.DeleteFunc(slices.Clone(n.Removed), over)
+}
+
+// stopOptions are the timeouts and failure policies that a primitive had from its operations, from those of its template (nil = none), and
+// from defaults that the same change has altered.
+func stopOptions(before, after *cib.Configuration, r, template *cib.Resource) (attrs []cib.Attr) {
+	for _, operation := range cib.RemovedOperations {
+		for _, option := range cib.RemovedOptions {
+			value := cmp.Or(operationOption(r, operation, option), operationOption(template, operation, option))
+			if value == "" {
+				was, _ := cib.Value(before.OpDefaults, option)
+				if now, _ := cib.Value(after.OpDefaults, option); was != now {
+					value = was
+				}
+			}
+			if value != "" {
+				attrs = append(attrs, cib.Attr{Name: cib.RemovedOption(operation, option), Value: value})
+			}
+		}
+	}
+	return attrs
+}
+
+// operationOption is an option of an operation of a primitive or template, which may be nil; "" = it has none.
+func operationOption(r *cib.Resource, operation, option string) string {
+	if r == nil {
+		return ""
+	}
+	for i := range r.Operations.List {
+		op := &r.Operations.List[i]
+		if op.Name != operation {
+			continue
+		}
+		if at := slices.IndexFunc(op.Extra, func(a cib.Attr) bool { return a.Name == option }); at >= 0 {
+			return op.Extra[at].Value
+		}
+		if value, ok := cib.Value(op.Meta, option); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+// stopsAfter lists, for each of the primitives that are gone, those that groups and orders had stop before it.
+func stopsAfter(c *cib.Configuration, gone map[string]bool) map[string][]string {
+	after, byID := map[string][]string{}, map[string]*cib.Resource{}
+	cib.EachResource(c, func(r, _ *cib.Resource) {
+		byID[r.ID] = r
+		if ordered, _ := cib.Value(r.Meta, "ordered"); r.Kind != cib.Group || cib.IsFalse(ordered) {
+			return
+		}
+		// The next member may stay, and then stands between this one and the next that goes.
+		var next, nextGone []string
+		for _, m := range slices.Backward(r.Members) {
+			if gone[m.ID] {
+				after[m.ID] = slices.Concat(after[m.ID], next, nextGone)
+				nextGone = []string{m.ID}
+			}
+			next = []string{m.ID}
+		}
+	})
+	primitives := func(ids []string) (list []string) {
+		for _, id := range ids {
+			if r := byID[id]; r != nil {
+				for _, leaf := range leaves(r) {
+					list = append(list, leaf.ID)
+				}
+			}
+		}
+		return list
+	}
+	for i := range c.Constraints {
+		for _, pair := range startOrder(&c.Constraints[i]) {
+			for _, id := range primitives(pair.first) {
+				if gone[id] {
+					after[id] = append(after[id], primitives(pair.then)...)
+				}
+			}
+		}
+	}
+	return after
+}
+
+// orderedPair says that all of first start before all of then, and stop after them.
+type orderedPair struct{ first, then []string }
+
+// startOrder reads the pairs of a constraint; one that is no order, or says nothing of stops, has none.
+func startOrder(k *cib.Constraint) (pairs []orderedPair) {
+	up := func(action string) bool { return action == "" || action == "start" || action == "promote" }
+	down := func(action string) bool { return action == "stop" || action == "demote" }
+	if k.Kind != cib.Order || strings.EqualFold(k.OrderKind, "Serialize") {
+		return nil
+	}
+	mirrored := !cib.IsFalse(k.Symmetrical)
+	add := func(first, then []string, firstAction, thenAction string) {
+		switch {
+		case up(firstAction) && up(thenAction) && mirrored:
+			pairs = append(pairs, orderedPair{first, then})
+		case down(firstAction) && down(thenAction):
+			pairs = append(pairs, orderedPair{then, first})
+		}
+	}
+	if len(k.Sets) == 0 {
+		add([]string{k.First}, []string{k.Then}, k.FirstAction, cmp.Or(k.ThenAction, k.FirstAction))
+	}
+	for i := range k.Sets {
+		set := &k.Sets[i]
+		for j := 1; j < len(set.Refs) && !cib.IsFalse(set.Sequential); j++ {
+			add(set.Refs[j-1:j], set.Refs[j:j+1], set.Action, set.Action)
+		}
+		if i > 0 {
+			add(k.Sets[i-1].Refs, set.Refs, k.Sets[i-1].Action, set.Action)
+		}
+	}
+	return pairs
+}
+
+// describeRemoved adds to the histories of removed resources how they are to be stopped.
+func (s *State) describeRemoved(ed *cib.Editor) {
+	if len(s.Removed) == 0 {
+		return
+	}
+	attrs := make(map[string][]cib.Attr, len(s.Removed))
+	for _, r := range s.Removed {
+		attrs[r.Resource] = r.Attributes
+	}
+	for _, st := range ed.Document().Status.Nodes {
+		for j := range st.History {
+			if h := &st.History[j]; attrs[configuredID(h.ID)] != nil {
+				i := ed.Node(st.Name, st.ID)
+				at := ed.History(i, h.ID, cib.ResourceHistory{ID: h.ID})
+				ed.State(i).History[at].Extra = attrs[configuredID(h.ID)]
+			}
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package command
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/crm/cib"
+)
+
+// Untried is a primitive whose agent or parameters are new, and which has not started with them on any node. A mistake in them often makes
+// the stop fail as well as the start, on every node alike. So it gets one node fenced at most: the next such failure is recorded with
+// cib.NeverWorked, and the policy blocks the resource where it is.
+type Untried struct {
+	Resource string `cbor:"1,keyasint"`
+	Since    uint64 `cbor:"2,keyasint"` // index of the entry that defined it so
+	// Spent says that a failure of it has called for the one fencing.
+	Spent bool `cbor:"3,keyasint,omitempty"`
+}
+
+// configuredID is the id of a resource without the number of an instance.
+func configuredID(resource string) string {
+	id, _, _ := strings.Cut(resource, ":")
+	return id
+}
+
+// untried is the place of the resource of an operation in State.Untried, if the operation was dispatched for that definition.
+func (n *State) untried(p *Pending) (at int, is bool) {
+	at, is = slices.BinarySearchFunc(n.Untried, configuredID(p.Resource), func(u Untried, id string) int { return strings.Compare(u.Resource, id) })
+	return at, is && p.Index > n.Untried[at].Since
+}
+
+// markUntried takes the primitives and templates before and after a change.
+func (n *State) markUntried(was, now map[string]*cib.Resource) {
+	changed, templates := map[string]bool{}, map[string]bool{}
+	for id, r := range now {
+		switch old := was[id]; {
+		case old != nil && sameDefinition(old, r):
+		case r.Kind == cib.Template:
+			templates[id] = true
+		default:
+			changed[id] = true
+		}
+	}
+	if len(templates) > 0 {
+		for _, r := range leaves(n.Document.Config.Resources...) {
+			if templates[r.Template] {
+				changed[r.ID] = true
+			}
+		}
+	}
+	outdated := func(u Untried) bool { return changed[u.Resource] || was[u.Resource] != nil && now[u.Resource] == nil }
+	if len(changed) == 0 && !slices.ContainsFunc(n.Untried, outdated) {
+		return
+	}
+	list := slices.DeleteFunc(slices.Clone(n.Untried), outdated)
+	for id := range maps.Keys(changed) {
+		list = append(list, Untried{Resource: id, Since: n.Index})
+	}
+	slices.SortFunc(list, func(a, b Untried) int { return strings.Compare(a.Resource, b.Resource) })
+	n.Untried = list
+}
+
+// tried drops the definitions that these operations have started, or found to run well.
+func (n *State) tried(finished []Finished) {
+	if len(n.Untried) == 0 {
+		return
+	}
+	works := map[string]bool{}
+	for i := range finished {
+		f := &finished[i]
+		runs := f.Task == "start" || f.Task == "migrate_from" || f.IntervalMS > 0 && f.Task == "monitor" && (f.ExpectedRC == rcOK || f.ExpectedRC == rcPromoted)
+		if _, is := n.untried(&f.Pending); is && runs && f.Expected {
+			works[configuredID(f.Resource)] = true
+		}
+	}
+	if len(works) > 0 {
+		n.Untried = slices.DeleteFunc(slices.Clone(n.Untried), func(u Untried) bool { return works[u.Resource] })
+	}
+}
+
+// limitFencing takes the failure op of the operation p before it enters the history h. The first failure of an untried definition that calls
+// for a fencing is noted, and later ones are marked.
+func (n *State) limitFencing(p *Pending, op *cib.HistoryOp, h *cib.ResourceHistory) {
+	at, is := n.untried(p)
+	if !is || !callsForFencing(p, h) {
+		return
+	}
+	if !n.Untried[at].Spent {
+		n.Untried = slices.Clone(n.Untried)
+		n.Untried[at].Spent = true
+		return
+	}
+	op.ExitReason = cib.NeverWorked + cmp.Or(op.ExitReason, "its "+p.Task+" fails here, too")
+}
+
+// callsForFencing reports whether the failure of an operation has its node fenced, and is one of the new definition. The stop of what has
+// run is not: that is done with the former one.
+func callsForFencing(p *Pending, h *cib.ResourceHistory) bool {
+	onFail := p.Attributes["CRM_meta_on_fail"]
+	switch p.Task {
+	case "start":
+		return strings.EqualFold(onFail, "fence")
+	case "stop":
+		return (onFail == "" || strings.EqualFold(onFail, "fence")) && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool {
+			return op.ID == p.Resource+"_last_0" && (op.Status != StatusDone || !slices.Contains([]int{rcOK, rcPromoted, rcDegraded, rcDegradedPromoted}, op.RC)) &&
+				(op.Operation == "start" || op.Operation == "monitor" || op.Operation == "stop")
+		})
+	}
+	return false
+}
