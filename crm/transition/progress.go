@@ -272,6 +272,11 @@ func (p *Progress) Open() iter.Seq[*Action] {
 	}
 }
 
+// Ready reports whether the action with the number waits for no other one any more.
+func (p *Progress) Ready(number int) bool {
+	return p.Action(number) != nil && p.missing[p.numbers[number]-1] == 0
+}
+
 // Keep lets the actions that match start although the transition was aborted, and no others; see Abort.
 func (p *Progress) Keep(match func(a *Action) bool) {
 	p.kept = nil

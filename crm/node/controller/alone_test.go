@@ -189,12 +189,15 @@ func TestMember_OwnStopsFirst(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(results); n == 0 || results[n-1].Status != command.StatusCancelled {
-		t.Errorf("results %+v, want the promotion as cancelled at the end", results)
+	if len(results) != 1 {
+		t.Errorf("results %+v, want the stop alone: what is cancelled before the log has it is dispatched again", results)
 	}
 	s, _ = command.Apply(s, 2, 1, data)
 	if got := give("start"); len(got) != 1 {
 		t.Errorf("after its stop is told, it begins %v, want the start", got)
+	}
+	if results = m.Results(); len(results) != 2 || results[0].Status != command.StatusCancelled || results[1].Status != command.StatusCancelled {
+		t.Errorf("results %+v, want the monitor and the promotion as cancelled", results)
 	}
 }
 

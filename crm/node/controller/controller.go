@@ -84,10 +84,11 @@ type Leader struct {
 	inTransition map[string]bool // resources of which a tail takes care, by familyName
 	arriving     map[string]bool // those of them that migrate, though the present decision has something else in mind
 	recheckAt    time.Time
-	nodesAsked   bool               // a proposal of node facts is under way
-	dispatching  bool               // a dispatch is under way
-	sent         []command.ActionID // the actions of the last one
-	left         []string           // nodes whose shutdown the transition has reached
+	nodesAsked   bool           // a proposal of node facts is under way
+	outstanding  *command.Entry // the dispatch whose outcome is not known yet; nil = none
+	overdue      bool           // its proposal was dropped, and the leader has yet to ask what became of it
+	reconciledAt time.Duration  // monotonic
+	left         []string       // nodes whose shutdown the transition has reached
 	out          []*command.Entry
 	records      []DecisionRecord
 	reasons      map[int]string // of the present decision's actions, by number
@@ -99,12 +100,17 @@ type Leader struct {
 	lifetimes    lifetimes
 	quarantines  quarantines
 	shutdowns    shutdowns
+	stopping     map[leaver]bool // processes that the log has asked to leave; they may not have applied that yet
 	storms       storms
+	repeats      repeats
+	spins        spins
 	notices      sentNotifications
-	searchedAt   time.Duration // monotonic, when the last probe began or ended
-	calmAt       time.Duration // monotonic, when the first start that waits for the end of a pause may begin; 0 = none waits
-	deferred     []Deferral    // see Deferred
-	limits       limits        // of the configuration of revision limitsOf
+	due          []dueNotification // by the present decision
+	dueSent      int               // how many were dispatched
+	searchedAt   time.Duration     // monotonic, when the last probe began or ended
+	calmAt       time.Duration     // monotonic, when the first start that waits for the end of a pause may begin; 0 = none waits
+	deferred     []Deferral        // see Deferred
+	limits       limits            // of the configuration of revision limitsOf
 	limitsOf     uint64
 	deferrals    int
 	unfenced     map[string]bool // names the resources that do not require fencing, by the present decision
@@ -184,16 +190,14 @@ func (l *Leader) Applied(s *command.State, outcomes []command.Outcome) {
 	}
 	l.state = s
 	l.window.apply(s, outcomes)
+	doubtful := false
 	for i := range outcomes {
 		o := &outcomes[i]
 		switch {
 		case o.Kind == command.KindNodes && o.Origin == l.cfg.Node:
 			l.nodesAsked = false
 		case o.Kind == command.KindDispatch && o.Origin == l.cfg.Node:
-			l.dispatching = false
-			if o.Err != nil {
-				l.retract()
-			}
+			doubtful = l.dispatchApplied(o) || doubtful
 		case o.Origin == l.cfg.Node:
 			l.levels.answered(o.Kind)
 		}
@@ -201,7 +205,9 @@ func (l *Leader) Applied(s *command.State, outcomes []command.Outcome) {
 			continue
 		}
 		l.note(o)
+		l.noteStopping(o)
 		l.storms.applied(o, l.now)
+		l.repeats.applied(o, l.now)
 		for i := range o.Finished {
 			l.notices.finished(&o.Finished[i])
 		}
@@ -223,8 +229,12 @@ func (l *Leader) Applied(s *command.State, outcomes []command.Outcome) {
 		case o.ConfigChanged:
 			l.burst = l.burst || l.now < l.nextConfig()
 			l.configured = true
-			l.fencing.forget()
+			l.fencing.configured(o.Entry, s.Document)
 		}
+	}
+	if doubtful {
+		l.dirty = true
+		l.reconcile()
 	}
 }
 
@@ -287,31 +297,14 @@ func (l *Leader) settle(p *command.Finished) (counted bool) {
 	return counted
 }
 
-// retract takes back the actions of the last dispatch, which did not come to be.
-func (l *Leader) retract() {
-	for _, id := range l.sent {
-		if number, mine := l.inFlight[id]; mine {
-			delete(l.inFlight, id)
-			l.progress.Retract(number)
-		}
-		for _, t := range l.tails {
-			if number, mine := t.inFlight[id]; mine {
-				delete(t.inFlight, id)
-				t.progress.Retract(number)
-			}
-		}
-	}
-	l.sent, l.dirty = nil, true
-}
-
-// DropProposal tells that a proposal could not be made (no leader, queue full), so that it is made again.
+// DropProposal tells that a proposal could not be made (no leader, queue full) or has timed out. It may be applied all the same.
 func (l *Leader) DropProposal(kind command.Kind) {
 	switch kind {
 	case command.KindNodes:
 		l.nodesAsked = false
+		l.dirty = true // it may have been the release of a node that shuts down, which only a decision repeats
 	case command.KindDispatch:
-		l.dispatching = false
-		l.retract()
+		l.overdue = l.outstanding != nil
 	default:
 		l.levels.answered(kind)
 	}
@@ -331,6 +324,7 @@ func (l *Leader) Tick(now time.Duration, wall time.Time, free bool) {
 	if !l.recheckAt.IsZero() && !wall.Before(l.recheckAt) {
 		l.recheckAt = time.Time{}
 		l.dirty = true
+		l.spins = spins{} // the time is what has changed
 	}
 	if l.configured && now >= l.nextConfig() {
 		l.dirty, l.configured = true, false
@@ -345,7 +339,8 @@ func (l *Leader) Tick(now time.Duration, wall time.Time, free bool) {
 	if e := l.quarantines.tick(now, wall, l.state); e != nil {
 		l.propose(e, wall)
 	}
-	if l.nodesAsked || l.dispatching {
+	l.checkDispatches(wall)
+	if l.nodesAsked || l.outstanding != nil {
 		return
 	}
 	l.escalate(wall)
@@ -354,7 +349,7 @@ func (l *Leader) Tick(now time.Duration, wall time.Time, free bool) {
 		return
 	}
 	if l.fresh {
-		if l.walk(wall); l.dispatching || l.nodesAsked {
+		if l.walk(wall); l.outstanding != nil || l.nodesAsked {
 			return
 		}
 	}
@@ -365,10 +360,15 @@ func (l *Leader) Tick(now time.Duration, wall time.Time, free bool) {
 	if l.dirty && l.dirtyAt == 0 {
 		l.dirtyAt = now
 	}
-	if l.dirty && l.asked == nil && free && now >= l.dirtyAt+l.limits.delay {
+	if l.dirty && l.asked == nil && free && now >= l.nextDecision() {
 		l.ask(now, wall)
 	}
 	l.walk(wall)
+}
+
+// nextDecision is when the decision that is due may be asked for.
+func (l *Leader) nextDecision() time.Duration {
+	return max(l.dirtyAt+l.limits.delay, l.decidedAt+l.spins.pause(l.state))
 }
 
 // nextConfig is when a change of the configuration alone is reason enough for a decision.
@@ -387,7 +387,7 @@ func moves(p *transition.Progress) bool {
 
 // Idle reports whether nothing is under way and the last decision had nothing to do.
 func (l *Leader) Idle() bool {
-	return l.progress != nil && !l.dirty && !l.configured && l.asked == nil && !l.fresh && !l.dispatching && !l.nodesAsked && len(l.inFlight) == 0 &&
+	return l.progress != nil && !l.dirty && !l.configured && l.asked == nil && !l.fresh && l.outstanding == nil && !l.nodesAsked && len(l.inFlight) == 0 &&
 		!slices.ContainsFunc(l.state.Pending, l.awaited) && l.progress.Left() == 0 && l.state.StatusRevision <= l.decided
 }
 
@@ -425,8 +425,8 @@ func (l *Leader) WaitsUntil() time.Duration {
 	if l.calmAt > l.now { // else it is looked at when what is proposed has been answered
 		also(l.calmAt)
 	}
-	if at := l.dirtyAt + l.limits.delay; l.dirtyAt != 0 && at > l.now {
-		also(at)
+	if l.dirtyAt != 0 && l.nextDecision() > l.now {
+		also(l.nextDecision())
 	}
 	if at := l.started + l.limits.deadtime; at > l.now && l.state != nil && l.progress == nil && len(l.unseen()) > 0 {
 		also(at)
@@ -463,7 +463,7 @@ func (l *Leader) unseen() (names []string) {
 
 func (l *Leader) mayDecide(now time.Duration) bool {
 	m := l.state.Member(l.cfg.Node)
-	if m == nil || !m.Online {
+	if m == nil || !m.Online && !l.hasLeftInOrder(m) {
 		return false // the document does not know yet that this node is there
 	}
 	return l.progress != nil || now >= l.started+l.limits.deadtime || len(l.unseen()) == 0
@@ -490,7 +490,7 @@ func (l *Leader) reportNodes(wall time.Time) {
 		case v.Left && m.Incarnation != 0 && (v.Incarnation == 0 || v.Incarnation == m.Incarnation):
 			facts = append(facts, command.NodeFact{Name: v.Name, Change: command.NodeLeft, Incarnation: m.Incarnation})
 		case v.Left:
-		case v.Reachable && v.Leaving && m.Incarnation == 0:
+		case v.Reachable && m.Incarnation == 0 && (v.Leaving || l.stopping[leaver{v.Name, v.Incarnation}]):
 			// It has left and is about to end.
 		case v.Incarnation != 0 && v.Incarnation == m.Fenced:
 			// What is heard are its last words.
@@ -538,6 +538,7 @@ func (l *Leader) ask(now time.Duration, wall time.Time) {
 		l.futile = 0
 	}
 	l.dirty, l.dirtyAt, l.configured = false, 0, false
+	l.spins.asked(l.state)
 	l.asked = &Question{State: l.state, Node: l.cfg.Node, Now: wall}
 	l.question, l.askedAt, l.since = l.asked, now, sinceAsked{}
 }
@@ -601,10 +602,11 @@ func (l *Leader) replace(q *Question, a *Answer, number uint64, finished []comma
 	l.transition = number
 	l.graph, l.progress, l.reasons = a.Decision.Graph, a.progress, a.reasons
 	l.unfenced = a.unfenced
+	l.due = a.due
 	l.inFlight, l.fresh, l.relations = map[command.ActionID]int{}, true, relations{}
 	l.recheckAt = time.Time{}
 	if at := a.Decision.Graph.RecheckBy; at != 0 {
-		l.recheckAt = time.Unix(at, 0)
+		l.recheckAt = time.Unix(max(at, q.Now.Unix()+1), 0)
 	}
 	if at := q.Now.Add(l.limits.recheck); l.limits.recheck > 0 && (l.recheckAt.IsZero() || at.Before(l.recheckAt)) {
 		l.recheckAt = at

@@ -16,17 +16,18 @@ import (
 
 // bench is a Leader with a log that commits at once, and a policy that the test scripts.
 type bench struct {
-	t       *testing.T
-	l       *Leader
-	s       *command.State
-	graph   *transition.Graph // what the policy will answer
-	decide  func(policy.Input) (*policy.Decision, error)
-	decided int
-	asked   *Question // not answered yet
-	number  uint64
-	now     time.Duration
-	wall    time.Time
-	sent    []*command.Entry
+	t        *testing.T
+	l        *Leader
+	s        *command.State
+	graph    *transition.Graph // what the policy will answer
+	decide   func(policy.Input) (*policy.Decision, error)
+	decided  int
+	asked    *Question // not answered yet
+	number   uint64
+	requests uint64
+	now      time.Duration
+	wall     time.Time
+	sent     []*command.Entry
 }
 
 func newBench(t *testing.T, names ...string) *bench {
@@ -82,12 +83,22 @@ func (b *bench) answer() {
 	b.l.Decided(q.Answer(b.decide), b.now)
 }
 
+// take returns what the leader proposes, numbered as a node numbers its requests.
+func (b *bench) take() []*command.Entry {
+	entries := b.l.Take()
+	for _, e := range entries {
+		b.requests++
+		e.Request = b.requests
+	}
+	return entries
+}
+
 // settle lets the leader work until it proposes nothing more; all that it proposes is committed.
 func (b *bench) settle() (actions []string) {
 	b.t.Helper()
 	for range 50 {
 		b.ask()
-		entries := b.l.Take()
+		entries := b.take()
 		if len(entries) == 0 && b.asked == nil {
 			return actions
 		}

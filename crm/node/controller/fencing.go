@@ -18,21 +18,55 @@ const (
 )
 
 // fencingRetries says when targets may be fenced again of which a fencing has failed. A new leader, and a change of the
-// configuration, begin at once. The zero value is ready.
+// configuration that bears on fencing, begin at once. The zero value is ready.
 type fencingRetries struct {
 	failed []string                 // since the last tick
 	after  map[string]time.Duration // monotonic, by target
+	count  map[string]int           // failures in a row, by target
 }
 
 // ended takes the end of a fencing.
 func (f *fencingRetries) ended(target string, ok bool) {
 	delete(f.after, target)
-	if !ok {
-		f.failed = append(f.failed, target)
+	if ok {
+		delete(f.count, target)
+		return
+	}
+	if f.count == nil {
+		f.count = map[string]int{}
+	}
+	f.count[target]++
+	f.failed = append(f.failed, target)
+}
+
+// configured takes an entry that has changed the configuration to that of doc.
+func (f *fencingRetries) configured(e *command.Entry, doc *cib.Document) {
+	if len(f.count) == 0 {
+		return
+	}
+	if e == nil || e.Config == nil || slices.ContainsFunc(e.Config.Changes, func(c cib.Change) bool { return bearsOnFencing(&c, doc) }) {
+		*f = fencingRetries{}
 	}
 }
 
-func (f *fencingRetries) forget() { f.failed, f.after = nil, nil }
+// bearsOnFencing is false for a change of ordinary resources and their constraints: programs may make many of those.
+func bearsOnFencing(c *cib.Change, doc *cib.Document) bool {
+	var device func(r *cib.Resource) bool
+	device = func(r *cib.Resource) bool {
+		return r.Class == "stonith" || r.Template != "" || slices.ContainsFunc(r.Members, device)
+	}
+	switch {
+	case c.Object == nil:
+		return true
+	case c.Object.Resource != nil:
+		return device(c.Object.Resource)
+	case c.Object.Constraint != nil:
+		k := c.Object.Constraint
+		return k.Kind == cib.Location && (k.Resource == "" ||
+			slices.ContainsFunc(doc.Config.Resources, func(r *cib.Resource) bool { return r.ID == k.Resource && device(r) }))
+	}
+	return true
+}
 
 // tick sets the times of what has failed since the last one, and drops those that are over.
 func (f *fencingRetries) tick(now time.Duration, s *command.State) {
@@ -46,7 +80,7 @@ func (f *fencingRetries) tick(now time.Duration, s *command.State) {
 			f.after = map[string]time.Duration{}
 		}
 		pause := fencingPause
-		if len(s.FencingFailures(target)) >= maxFencingAttempts(s.Document) {
+		if max(f.count[target], len(s.FencingFailures(target))) >= maxFencingAttempts(s.Document) {
 			pause = fencingLongPause
 		}
 		f.after[target] = now + pause

@@ -10,7 +10,6 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/crm/transition"
 )
 
 // MemberConfig is what a Member needs to know of its node.
@@ -20,6 +19,8 @@ type MemberConfig struct {
 	Boot        string // of its machine; "" = not known
 	// QuorumTimeout is how long the node goes on without having heard a leader before it looks after itself.
 	QuorumTimeout time.Duration
+	// Hears reports whether another member is heard; nil = none is.
+	Hears func(*command.Member) bool
 }
 
 // Member does on its node what the log hands to it.
@@ -56,13 +57,24 @@ type Member struct {
 	asked      *Question     // of the node alone, without an answer; nil = none
 	question   *Question     // the same, until it is taken
 
+	solo         *soloTransition                 // nil = none is under way
+	soloFailures int                             // stops and demotes in a row that have failed
+	notices      sentNotifications               // without quorum
+	now          time.Duration                   // of the last Tick
+	peerNotices  []PeerNotice                    // to be sent
+	answers      map[command.ActionID]PeerNotice // to be sent when the notifications that others have asked for end
+
+	heldActions []command.Pending // taken, and waiting for the end of own operations
+	heldFor     int               // number of own operations when these were looked at last; -1 = look again
+
 	do     []command.Pending
 	newest command.ActionID
 }
 
 // NewMember makes the member part of a node at now (monotonic).
 func NewMember(cfg MemberConfig, now time.Duration) *Member {
-	return &Member{cfg: cfg, taken: map[command.ActionID]bool{}, soloRuns: map[command.ActionID]command.Pending{}, fences: map[command.ActionID]command.Pending{}, lastLeader: now}
+	return &Member{cfg: cfg, taken: map[command.ActionID]bool{}, soloRuns: map[command.ActionID]command.Pending{}, fences: map[command.ActionID]command.Pending{}, lastLeader: now,
+		notices: sentNotifications{}, answers: map[command.ActionID]PeerNotice{}}
 }
 
 // Hold lets what runs here go on beyond the quorum timeout, while this node settles who goes on by fencing the other one of two.
@@ -78,6 +90,9 @@ func (m *Member) aloneAt() time.Duration { return max(m.lastLeader+m.cfg.QuorumT
 // LeaderHeard tells that a leader with quorum was heard at now.
 func (m *Member) LeaderHeard(now time.Duration) {
 	m.lastLeader = now
+	if m.alone {
+		clear(m.notices)
+	}
 	m.alone, m.quiet = false, false
 }
 
@@ -102,6 +117,7 @@ func (m *Member) Applied(s *command.State, fresh bool) {
 	if fresh {
 		m.take()
 	}
+	m.releaseHeld()
 }
 
 // take takes the actions for this node that were dispatched since it looked last.
@@ -119,6 +135,7 @@ func (m *Member) take() {
 	for first > 0 && s.Pending[first-1].Index > m.seen {
 		first--
 	}
+	var conflicts func(*command.Pending) bool
 	for i := first; i < len(s.Pending); i++ {
 		p := &s.Pending[i]
 		m.seen = p.Index
@@ -130,12 +147,19 @@ func (m *Member) take() {
 		}
 		m.newest = p.ID
 		m.taken[p.ID] = true
-		if (m.ownStops() || p.Index < own) && p.Task != "stonith" {
+		if conflicts == nil {
+			conflicts = m.conflicts()
+		}
+		switch {
+		case conflicts(p):
+			m.heldActions = append(m.heldActions, *p)
+			m.heldFor = -1
+		case p.Index < own && p.Task != "stonith":
 			// Decided without knowing what this node has stopped by itself; with that known it is decided again.
 			m.Finished(p.ID, command.Result{Status: command.StatusCancelled})
-			continue
+		default:
+			m.do = append(m.do, *p)
 		}
-		m.do = append(m.do, *p)
 	}
 	if len(m.taken) > 2*m.pending+64 {
 		m.forget()
@@ -267,9 +291,10 @@ func (m *Member) Finished(id command.ActionID, r command.Result) {
 	m.calls++
 	r.ID, r.Node, r.Incarnation, r.CallID = id, m.cfg.Node, m.cfg.Incarnation, m.calls
 	if p, solo := m.soloRuns[id]; solo {
-		delete(m.soloRuns, id)
-		if r.RC == 0 && r.Status == 0 && (p.Task == "stop" || p.Task == "demote") {
-			m.soloNext = m.soloLast + soloSoon
+		m.soloFinished(&p, &r)
+		if p.Task == "notify" {
+			m.dropped = true // the log takes no such result, so the runner need not keep it
+			return
 		}
 		r.Local = &p
 		if m.repeatsProbe(&r) {
@@ -383,11 +408,6 @@ func (m *Member) StoppedAlone() (names []string) {
 	return slices.Compact(names)
 }
 
-// ownStops reports whether this node has stopped something by itself, or does so, and the log does not have it yet.
-func (m *Member) ownStops() bool {
-	return len(m.soloRuns) > 0 || slices.ContainsFunc(m.outbox, func(r command.Result) bool { return r.Local != nil && r.Local.Task != "stonith" })
-}
-
 // Changed tells that a recurring monitor came to a new result.
 func (m *Member) Changed(key command.RecurringKey, r command.Result) {
 	m.calls++
@@ -470,17 +490,20 @@ func (m *Member) Tick(now time.Duration, wall time.Time, free bool) {
 	if m.state == nil || m.state.ClusterID == "" || m.cfg.QuorumTimeout <= 0 {
 		return
 	}
+	m.now = now
+	m.walkSolo(wall)
 	if now < m.aloneAt() {
 		return
 	}
 	if !m.alone {
 		m.alone = true
 		m.soloNext = now
+		m.releaseHeld()
 	}
-	if !free || m.asked != nil || now < m.soloNext || len(m.soloRuns) > 0 {
+	if !free || m.asked != nil || now < m.soloNext || len(m.soloRuns) > 0 || m.solo != nil {
 		return
 	}
-	m.soloLast, m.soloNext, m.quiet = now, now+soloInterval, false
+	m.soloLast, m.soloNext, m.quiet = now, now+doubling(m.soloFailures+1, soloInterval, longestPause), false
 	m.calls = max(m.calls, m.newestCall())
 	m.keeps = m.Keeps(now)
 	m.asked = &Question{State: m.arrivals.forget(m.onlyOwn(m.withOutbox()), m.cfg.Node, now), Now: wall}
@@ -499,8 +522,11 @@ func (m *Member) Deadline() time.Duration {
 	if m.cfg.QuorumTimeout <= 0 {
 		return 1<<63 - 1
 	}
+	if at, has := m.solo.deadline(); has {
+		return max(at, m.now)
+	}
 	if m.alone {
-		if m.asked != nil || len(m.soloRuns) > 0 {
+		if m.asked != nil || len(m.soloRuns) > 0 || m.solo != nil {
 			return 1<<63 - 1 // their answers and results come first
 		}
 		return m.soloNext
@@ -521,55 +547,11 @@ func (m *Member) Decided(a *Answer, wall time.Time) {
 	}
 }
 
-func (m *Member) stopOwn(a *Answer, wall time.Time) {
-	before := m.soloNumber
-	var wanted map[int]bool
-	if m.keeps {
-		wanted = stopsForQuorum(a)
-	}
-	fire := func(a *transition.Action, _ int) transition.Outcome {
-		switch {
-		case m.keeps && (a.Task == "stop" || a.Task == "demote") && !wanted[a.Number]:
-			return transition.Deferred
-		case a.Kind == transition.PseudoEvent:
-			return transition.Done
-		case a.Kind == transition.ResourceOp && a.Node == m.cfg.Node && a.Router == "" &&
-			(a.Task == "stop" || a.Task == "demote" || a.Task == "monitor" && number(a, "CRM_meta_interval") == 0):
-			// A probe is no change: after a restart of the process it tells what is there to be stopped.
-			m.soloNumber++
-			id := command.ActionID{Transition: 0, Action: m.soloNumber}
-			run := pendingOf(a)
-			run.ID, run.Node, run.Incarnation, run.Since = id, m.cfg.Node, m.cfg.Incarnation, wall.Unix()
-			m.soloRuns[id] = run
-			m.do = append(m.do, run)
-			return transition.InFlight
-		case a.Kind == transition.ResourceOp && a.Node == m.cfg.Node && a.Task == "cancel":
-			return transition.Done // a stop ends the monitors as well
-		case a.Kind == transition.ResourceOp && a.Task == "notify":
-			return transition.Done // the others cannot be told, and what they would do about it is no reason to go on here
-		case a.Fencing() || a.Kind == transition.ResourceOp && a.Node != m.cfg.Node &&
-			(a.Task == "stop" || a.Task == "demote" || a.Task == "monitor" && number(a, "CRM_meta_interval") == 0):
-			return transition.Done // nobody here can wait for other nodes: what runs here must end in time
-		}
-		return transition.Deferred
-	}
-	for a.progress.Pass(fire) > 0 {
-	}
-	m.quiet = m.soloNumber == before && !runs(a.Decision.Cluster, m.cfg.Node)
-	if m.quiet {
-		m.leftover = m.findLeftover(a)
-	}
-}
-
 // Look has the node look whether a resource is active here that the cluster does not know of. The result is reported like those of a
 // node without quorum.
 func (m *Member) Look(resource, class, provider, typ string, wall time.Time) {
-	m.soloNumber++
-	p := command.Pending{ID: command.ActionID{Action: m.soloNumber}, Node: m.cfg.Node, Incarnation: m.cfg.Incarnation, Since: wall.Unix(),
-		Task: "monitor", Key: resource + "_monitor_0", TimeoutMS: lookTimeout.Milliseconds(), ExpectedRC: notRunning,
-		Resource: resource, Class: class, Provider: provider, Type: typ}
-	m.soloRuns[p.ID] = p
-	m.do = append(m.do, p)
+	m.runOwn(command.Pending{Node: m.cfg.Node, Task: "monitor", Key: resource + "_monitor_0", TimeoutMS: lookTimeout.Milliseconds(),
+		ExpectedRC: notRunning, Resource: resource, Class: class, Provider: provider, Type: typ}, wall)
 }
 
 // notRunning is the exit code by which agents say that a resource is not active.

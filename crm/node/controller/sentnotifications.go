@@ -27,6 +27,11 @@ func instance(resource, node string) string {
 	return node
 }
 
+// notifyType is "pre" or "post" for a notification, and notifyOperation the operation that it is about.
+func notifyType(p *command.Pending) string { return p.Attributes["CRM_meta_notify_type"] }
+
+func notifyOperation(p *command.Pending) string { return p.Attributes["CRM_meta_notify_operation"] }
+
 // about lists what a notification to an instance on the node tells of; nil when it is none, or tells of what has ended.
 func about(resource, node string, attr func(name string) string) (list []notice) {
 	if attr("CRM_meta_notify_type") != "pre" {
@@ -89,7 +94,15 @@ func (n sentNotifications) knows(a *transition.Action) bool {
 	if len(n) == 0 || a.Task != "notify" || a.Resource == nil {
 		return false
 	}
-	list := about(a.Resource.ID, a.Node, func(name string) string { text, _ := a.Attr(name); return text })
+	return n.has(about(a.Resource.ID, a.Node, attributesOf(a)))
+}
+
+// sent is knows for a pending operation.
+func (n sentNotifications) sent(p *command.Pending) bool {
+	return n.has(about(p.Resource, p.Node, func(name string) string { return p.Attributes[name] }))
+}
+
+func (n sentNotifications) has(list []notice) bool {
 	for _, told := range list {
 		if !n[told] {
 			return false

@@ -69,6 +69,26 @@ func (all shutdowns) next(now, limit time.Duration) (first time.Duration) {
 	return first
 }
 
+// noteStopping remembers the processes that an entry asks to leave.
+func (l *Leader) noteStopping(o *command.Outcome) {
+	if o.Kind != command.KindNodes || o.Entry == nil {
+		return
+	}
+	for _, f := range o.Entry.Nodes.Facts {
+		if f.Change == command.NodeLeaving && f.Incarnation != 0 {
+			if l.stopping == nil {
+				l.stopping = map[leaver]bool{}
+			}
+			l.stopping[leaver{f.Name, f.Incarnation}] = true
+		}
+	}
+}
+
+// hasLeftInOrder reports whether a member was released and is still there. As the leader it goes on deciding, for those that stop with it.
+func (l *Leader) hasLeftInOrder(m *command.Member) bool {
+	return m.Incarnation == 0 && slices.ContainsFunc(l.view, func(v NodeView) bool { return v.Name == m.Name && v.Leaving })
+}
+
 func fencingAsked(st *cib.NodeState) bool {
 	value, _ := cib.Value(st.Attributes, "terminate")
 	return unpack.Terminates(value)

@@ -28,13 +28,7 @@ type storm struct {
 
 // pause is how long the next start waits after the last failure.
 func (s *storm) pause() time.Duration {
-	pause := time.Duration(0)
-	for range s.count - freeRestarts {
-		if pause = max(firstPause, 2*pause); pause >= longestPause {
-			return longestPause
-		}
-	}
-	return pause
+	return doubling(s.count-freeRestarts, firstPause, longestPause)
 }
 
 // applied takes what an entry recorded.

@@ -20,20 +20,21 @@ type walker struct {
 	deferred  []Deferral
 	handing   map[string]int // actions of dispatch by node
 	unheard   map[string][]hearsay
-	sending   []command.Pending   // see stillSending
-	resources map[string]bool     // of which an action is under way; see samePending
-	check     *command.StartCheck // has admitted the actions of dispatch; nil = none was checked yet
-	refused   *command.ClaimError // is the last refusal by check that calls for an alarm if it lasts
-	all       bool                // what has the highest priority begins at any time, the rest only when no newer decision is due
+	sending   []command.Pending            // see stillSending
+	resources map[string]bool              // of which an action is under way; see samePending
+	check     *command.StartCheck          // has admitted the actions of dispatch; nil = none was checked yet
+	refused   *command.ClaimError          // is the last refusal by check that calls for an alarm if it lasts
+	notifying map[string][]command.Pending // see holdFamily
+	all       bool                         // what has the highest priority begins at any time, the rest only when no newer decision is due
 }
 
 // walk starts every action of the present transition that may start now.
 func (l *Leader) walk(wall time.Time) {
-	if l.progress == nil || l.dispatching {
+	if l.progress == nil || l.outstanding != nil {
 		return
 	}
 	l.calmAt = 0
-	if !l.fresh && len(l.graph.Synapses)+len(l.tails)+len(l.left)+len(l.deferred) == 0 {
+	if !l.fresh && len(l.graph.Synapses)+len(l.tails)+len(l.left)+len(l.deferred)+len(l.due) == 0 {
 		return // a cluster at rest
 	}
 	w := walker{l: l, wall: wall, handing: map[string]int{}, unheard: l.unheard(), sending: l.lostMigrations(), all: l.fresh || !l.dirty && !l.configured && l.asked == nil}
@@ -45,22 +46,18 @@ func (l *Leader) walk(wall time.Time) {
 	}
 	if w.all {
 		l.fresh = false
+		w.sendDue()
+		w.holdForNotifications()
 		w.pass(l.progress, l.transition, l.inFlight, nil)
 		l.setDeferred(w.deferred)
 	}
 	w.alarmRefusal()
 	l.releaseLeft(wall)
 	d := &w.dispatch
-	if len(d.Actions)+len(d.Internal) == 0 {
+	if len(d.Actions)+len(d.Internal)+len(d.Withdrawn) == 0 {
 		return
 	}
-	d.Term, d.Transition, d.BaseIndex = l.term, l.transition, l.state.Index
-	l.sent = nil
-	for i := range d.Actions {
-		l.sent = append(l.sent, d.Actions[i].ID)
-	}
-	l.dispatching = true
-	l.propose(&command.Entry{Kind: command.KindDispatch, Dispatch: d}, wall)
+	l.outstanding = l.sendDispatch(d, wall)
 }
 
 // releaseLeft records that nodes which were asked to stop run nothing any more, so that they may go.
@@ -85,12 +82,18 @@ func (l *Leader) releaseLeft(wall time.Time) {
 // maxBatch bounds the actions of one log entry; more go into the next one.
 const maxBatch = 512
 
+// hasRoom reports whether the dispatch can take one more action.
+func (w *walker) hasRoom() bool {
+	return len(w.dispatch.Actions) < maxBatch && len(w.l.state.Pending)+len(w.dispatch.Actions) < command.MaxPending
+}
+
 // pass begins what can begin of a transition. kept are the resources for which an overtaken one goes on.
 func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[command.ActionID]int, kept map[string]bool) {
 	l, d := w.l, &w.dispatch
 	last := false // all that can begin has begun
 	undone := w.undone()
 	search := search{l: l, p: p}
+	posts := postNotifications{progress: p, transition: number}
 	present := number == l.transition
 	l.window.release(p)
 	// Where a transition takes several lots, probes and monitors that nothing waits for get the room that is left. A node that joins during a
@@ -103,7 +106,8 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		if a.Kind == transition.PseudoEvent {
 			return transition.Done
 		}
-		if n := len(l.state.Pending) + len(d.Actions); len(d.Actions) >= maxBatch || n >= command.MaxPending {
+		if !w.hasRoom() {
+			n := len(l.state.Pending) + len(d.Actions)
 			return w.deferAction(a, WaitsForRoom, fmt.Sprintf("%d operations are under way", n), "some of them have ended")
 		}
 		stands := a.Resource != nil && kept[familyName(a.Resource.ID)]
@@ -118,7 +122,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		}
 		if a.Kind == transition.ClusterOp && !a.Fencing() {
 			if a.Task == "lrm_delete" || a.Task == "clear_failcount" && l.state.Clears(a.Node, a.Resource.ID) {
-				d.Internal = append(d.Internal, command.InternalAction{Task: a.Task, Resource: a.Resource.ID, Node: a.Node})
+				return w.internal(a)
 			}
 			if a.Task == "do_shutdown" {
 				// What runs on a node is known once its probes have answered, and the order of the graph has only
@@ -134,8 +138,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			return transition.Done
 		}
 		if a.Task == "delete" {
-			d.Internal = append(d.Internal, command.InternalAction{Task: a.Task, Resource: a.Resource.ID, Node: a.Node})
-			return transition.Done
+			return w.internal(a)
 		}
 		if to := carrier(a); !a.Fencing() && l.window.room(to) <= w.handing[to] {
 			if m := l.state.Member(to); m != nil && m.Online {
@@ -147,6 +150,9 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		}
 		if present {
 			if on := l.changing(a, inFlight); len(on) > 0 {
+				return w.deferFor(a, on...)
+			}
+			if on := w.awaitsNotifications(a); len(on) > 0 {
 				return w.deferFor(a, on...)
 			}
 		}
@@ -167,7 +173,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 				return w.deferFor(a, ops...)
 			}
 		}
-		if w.reliesOnHearsay(a) {
+		if w.reliesOnHearsay(a) || w.awaitsOrphan(a) {
 			return transition.Deferred
 		}
 		if (a.Task == "promote" || recurring(a) && l.sentAway(a)) && p.Undone(func(b *transition.Action) bool { return probesOther(b, a) }) {
@@ -188,6 +194,9 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		default:
 			return w.deferAction(a, why, pending.Node+" is not there", "it joins again, or is fenced")
 		}
+		if !l.announces(&pending) {
+			return transition.Done
+		}
 		pending.ID = command.ActionID{Term: l.term, Transition: l.transition, Action: a.Number}
 		if !present {
 			// Of an overtaken transition: numbered above everything that the present graph can hold.
@@ -197,7 +206,13 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			return w.deferFor(a, *q) // the same still runs for an overtaken decision
 		}
 		if at := l.storms.until(a, l.now); at != 0 {
-			return w.deferUntil(a, at, WaitsForCalm, "it has failed again and again on "+a.Node, "the pause until the next attempt is over; \"crm resource cleanup\" ends it now")
+			return w.deferUntil(a, at, WaitsForCalm, "it has failed again and again on "+a.Node, endsWithPause)
+		}
+		if w.paused(a, repeatKeyOf(&pending)) {
+			return transition.Deferred
+		}
+		if pause := l.fencingPause(&pending, w.wall); pause > 0 {
+			return w.deferUntil(a, l.now+pause, WaitsForCalm, "nodes were fenced again and again for the same reason: "+pending.Reason, "the pause is over")
 		}
 		if w.limited(a, &pending) || w.claimed(a, &pending) {
 			return transition.Deferred
@@ -206,6 +221,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			l.searchedAt = l.now
 		}
 		d.Actions = append(d.Actions, pending)
+		w.owe(&posts, a, &pending)
 		w.handing[pending.Node]++
 		if mutant.EarlyStart && a.Fencing() {
 			return transition.Done
@@ -228,6 +244,15 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 	last = true
 	for walk() {
 	}
+}
+
+// internal adds an action to the dispatch that only changes the state.
+func (w *walker) internal(a *transition.Action) transition.Outcome {
+	if w.paused(a, repeatKey{task: a.Task, resource: a.Resource.ID, node: a.Node}) {
+		return transition.Deferred
+	}
+	w.dispatch.Internal = append(w.dispatch.Internal, command.InternalAction{Task: a.Task, Resource: a.Resource.ID, Node: a.Node})
+	return transition.Done
 }
 
 // samePending is the first action under way that does the same as p; nil = none does.

@@ -1,0 +1,302 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/transition"
+)
+
+// The notifications after a start, stop, promote or demote belong to the transition that has the operation. They would be lost with its
+// leader, or when it is overtaken between the operations of two instances. So the dispatch of the operation records them in the state
+// (command.Notification), and each leader sends those that no transition of its own is about to send. Nothing that is related changes
+// before the instances have answered.
+
+// notifyPrefix begins the attributes of a notification.
+const notifyPrefix = "CRM_meta_notify_"
+
+// notifyLists names the two attributes that list the instances, and their nodes, for which an operation is done.
+func notifyLists(operation string) (ids, nodes string) {
+	return notifyPrefix + operation + "_resource", notifyPrefix + operation + "_uname"
+}
+
+// listed reads those two attributes.
+func listed(operation string, attr func(name string) string) (list []command.Instance) {
+	idList, nodeList := notifyLists(operation)
+	ids, nodes := strings.Fields(attr(idList)), strings.Fields(attr(nodeList))
+	for i := range min(len(ids), len(nodes)) {
+		list = append(list, command.Instance{ID: ids[i], Node: nodes[i]})
+	}
+	return list
+}
+
+// narrow has a notification tell of those instances only that match, and reports whether any is left.
+func narrow(p *command.Pending, keep func(command.Instance) bool) bool {
+	var ids, nodes []string
+	for _, x := range listed(notifyOperation(p), func(name string) string { return p.Attributes[name] }) {
+		if keep(x) {
+			ids, nodes = append(ids, x.ID), append(nodes, x.Node)
+		}
+	}
+	idList, nodeList := notifyLists(notifyOperation(p))
+	p.Attributes[idList], p.Attributes[nodeList] = strings.Join(ids, " "), strings.Join(nodes, " ")
+	return len(ids) > 0
+}
+
+// attributesOf gives the attributes of an action by name.
+func attributesOf(a *transition.Action) func(name string) string {
+	return func(name string) string {
+		text, _ := a.Attr(name)
+		return text
+	}
+}
+
+// topic is what the notifications of one clone in one graph are about.
+type topic struct{ operation, subject string }
+
+func topicOf(operation string, a *transition.Action) topic {
+	ids, _ := notifyLists(operation)
+	return topic{operation, attributesOf(a)(ids)}
+}
+
+// postNotifications are those of a transition. They are looked for when they are first needed.
+type postNotifications struct {
+	progress   *transition.Progress
+	transition uint64
+	topics     []topic // in the order of the graph
+	actions    map[topic][]*transition.Action
+}
+
+func (n *postNotifications) find() {
+	if n.actions != nil {
+		return
+	}
+	n.actions = map[topic][]*transition.Action{}
+	for a := range n.progress.All() {
+		if a.Kind != transition.ResourceOp || a.Task != "notify" || attributesOf(a)(notifyPrefix+"type") != "post" || a.Router != "" {
+			continue
+		}
+		t := topicOf(attributesOf(a)(notifyPrefix+"operation"), a)
+		if n.actions[t] == nil {
+			n.topics = append(n.topics, t)
+		}
+		n.actions[t] = append(n.actions[t], a)
+	}
+}
+
+// owe adds the notifications to the dispatch that are to follow the action a, which is dispatched as p.
+func (w *walker) owe(posts *postNotifications, a *transition.Action, p *command.Pending) {
+	switch {
+	case w.l.state.Feature < command.Level4:
+	case a.Fencing() && p.FenceOp != "on":
+		posts.find()
+		for _, t := range posts.topics {
+			there := slices.DeleteFunc(listed("stop", attributesOf(posts.actions[t][0])), func(x command.Instance) bool { return x.Node != p.Target })
+			if t.operation == "stop" && len(there) > 0 {
+				w.record(posts, t, p.Target, there)
+			}
+		}
+	case changes(p.Task, p.IntervalMS) && notified(p):
+		posts.find()
+		id := a.Resource.LongID
+		if id == "" {
+			id = a.Resource.ID
+		}
+		if t := topicOf(p.Task, a); len(posts.actions[t]) > 0 {
+			w.record(posts, t, "", []command.Instance{{ID: id, Node: a.Node}})
+		}
+	}
+}
+
+// record adds instances to the notification of a topic. Its receivers are named only where the state does not have them yet.
+func (w *walker) record(posts *postNotifications, t topic, fenced string, of []command.Instance) {
+	n := command.Notification{Term: w.l.term, Transition: posts.transition, Operation: t.operation, Subject: t.subject, Fenced: fenced, Of: of}
+	same := func(o command.Notification) bool { return o.Same(&n) }
+	if at := slices.IndexFunc(w.dispatch.Notifications, same); at >= 0 {
+		w.dispatch.Notifications[at].Of = append(w.dispatch.Notifications[at].Of, of...)
+		return
+	}
+	if !slices.ContainsFunc(w.l.state.Notifications, same) {
+		n.Data = map[string]string{}
+		for _, a := range posts.actions[t] {
+			p := pendingOf(a)
+			for name, value := range p.Attributes {
+				if strings.HasPrefix(name, notifyPrefix) && (strings.HasSuffix(name, "_resource") || strings.HasSuffix(name, "_uname")) {
+					n.Data[name] = value
+					delete(p.Attributes, name)
+				}
+			}
+			n.To = append(n.To, p)
+		}
+	}
+	w.dispatch.Notifications = append(w.dispatch.Notifications, n)
+}
+
+// dueNotification is a recorded notification whose operations had all ended when a decision was made, with what that decision knows.
+type dueNotification struct {
+	*command.Notification
+	// probes have to answer before the rest is known.
+	probes []command.Pending
+	// done are the instances with which the operation has had its effect, and receivers those that are active and managed.
+	done      []command.Instance
+	receivers map[command.Instance]bool
+}
+
+// dueNotifications finds them in the state that a decision was made on.
+func dueNotifications(s *command.State, d *policy.Decision) (list []dueNotification) {
+	if len(s.Notifications) == 0 {
+		return nil
+	}
+	roles, probes := instanceRoles(d), firstProbes(s, d.Graph)
+	for i := range s.Notifications {
+		n := &s.Notifications[i]
+		if !operationsEnded(s, n, roles) {
+			continue
+		}
+		due := dueNotification{Notification: n, receivers: map[command.Instance]bool{}}
+		for _, x := range n.Of {
+			due.probes = append(due.probes, probes[command.Instance{ID: familyName(x.ID), Node: x.Node}]...)
+			if roles.of(x).after(n.Operation) {
+				due.done = append(due.done, x)
+			}
+		}
+		for _, p := range n.To {
+			x := command.Instance{ID: p.Resource, Node: p.Node}
+			due.probes = append(due.probes, probes[command.Instance{ID: familyName(x.ID), Node: x.Node}]...)
+			due.receivers[x] = roles.of(x).active && roles.of(x).managed
+		}
+		list = append(list, due)
+	}
+	return list
+}
+
+// operationsEnded reports whether nothing that a notification tells of may still go on.
+func operationsEnded(s *command.State, n *command.Notification, roles roles) bool {
+	resources := map[string]bool{}
+	for _, x := range n.Of {
+		resources[familyName(x.ID)] = true
+		if m := s.Member(x.Node); n.Fenced != "" && m != nil && !m.Online && roles.of(x).active {
+			return false // the fencing has failed so far
+		}
+	}
+	fencing := cib.IsTrue(cib.EffectiveProperty(s.Document, "fencing-enabled"))
+	return !slices.ContainsFunc(s.Pending, func(p command.Pending) bool {
+		if p.Task == "stonith" {
+			return p.Target == n.Fenced
+		}
+		m := s.Member(p.Node)
+		return p.Task == n.Operation && resources[familyName(p.Resource)] && (fencing || m != nil && m.Online)
+	})
+}
+
+// dueBase is where the numbers of the actions begin by which the leader sends due notifications. No graph counts so far.
+const dueBase = 1 << 29
+
+// sendDue sends the notifications that no transition is about to send, and withdraws those that nobody needs any more.
+func (w *walker) sendDue() {
+	l := w.l
+	for i := range l.due {
+		due := &l.due[i]
+		at := slices.IndexFunc(l.state.Notifications, func(n command.Notification) bool { return n.Same(due.Notification) })
+		if at < 0 || len(l.state.Notifications[at].Of) != len(due.Of) {
+			continue
+		}
+		to := l.state.Notifications[at].To
+		if slices.ContainsFunc(to, func(p command.Pending) bool { return l.inTransition[familyName(p.Resource)] }) {
+			continue
+		}
+		if len(due.probes) > 0 {
+			w.holdFamily(due.probes...)
+			l.dirty = l.dirty || !slices.ContainsFunc(due.probes, l.probing)
+			continue
+		}
+		for _, p := range to {
+			w.sendTo(due, p)
+		}
+	}
+}
+
+// probing reports whether a probe has no result yet.
+func (l *Leader) probing(p command.Pending) bool {
+	return slices.ContainsFunc(l.state.Pending, func(q command.Pending) bool { return q.Same(&p) }) ||
+		l.progress.Undone(func(a *transition.Action) bool { return probe(a) && a.Node == p.Node && a.Resource.ID == p.Resource })
+}
+
+// sendTo sends a due notification to one receiver.
+func (w *walker) sendTo(due *dueNotification, p command.Pending) {
+	l, d := w.l, &w.dispatch
+	if w.samePending(&p) != nil || slices.ContainsFunc(d.Actions, func(q command.Pending) bool { return q.Same(&p) }) {
+		return
+	}
+	if len(due.done) == 0 || !due.receivers[command.Instance{ID: p.Resource, Node: p.Node}] {
+		d.Withdrawn = append(d.Withdrawn, p)
+		return
+	}
+	m := l.state.Member(p.Node)
+	if m == nil || !m.Online {
+		return // it gets the notification if it comes back before anything else happens to the clone
+	}
+	full, _ := l.limits.full(l.state.Document, &p, l.state.Pending, d.Actions)
+	pause := l.repeats.until(repeatKeyOf(&p), l.now)
+	if full != "" || pause != 0 || !w.hasRoom() || l.tailOffers(&p) {
+		l.wake(pause)
+		w.holdFamily(p)
+		return
+	}
+	p.Attributes = maps.Clone(p.Attributes)
+	maps.Copy(p.Attributes, due.Data)
+	narrow(&p, func(x command.Instance) bool { return slices.Contains(due.done, x) })
+	l.dueSent++
+	p.ID, p.Incarnation = command.ActionID{Term: l.term, Transition: l.transition, Action: dueBase + l.dueSent%dueBase}, m.Incarnation
+	d.Actions = append(d.Actions, p)
+}
+
+// tailOffers reports whether an overtaken transition sends the notification as soon as nothing holds it back any more.
+func (l *Leader) tailOffers(p *command.Pending) bool {
+	for _, t := range l.tails {
+		for a, state := range t.progress.All() {
+			if state == transition.Waiting && a.Task == "notify" && a.Kind == transition.ResourceOp && sameAction(a, p) && t.progress.Ready(a.Number) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// holdFamily keeps the present transition from changing what is related to the resources of these operations.
+func (w *walker) holdFamily(ops ...command.Pending) {
+	if w.notifying == nil {
+		w.notifying = map[string][]command.Pending{}
+	}
+	for _, p := range ops {
+		family := w.l.family(p.Resource)
+		w.notifying[family] = append(w.notifying[family], p)
+	}
+}
+
+// holdForNotifications does that for the post-notifications under way that the present transition does not have, and so does not wait for.
+func (w *walker) holdForNotifications() {
+	for _, list := range [...][]command.Pending{w.l.state.Pending, w.dispatch.Actions} {
+		for i := range list {
+			p := &list[i]
+			if p.Task != "notify" || notifyType(p) != "post" {
+				continue
+			}
+			if _, own := w.l.inFlight[p.ID]; !own && w.l.awaited(*p) {
+				w.holdFamily(*p)
+			}
+		}
+	}
+}
+
+// awaitsNotifications lists what an action of the present transition has to wait for by holdFamily.
+func (w *walker) awaitsNotifications(a *transition.Action) []command.Pending {
+	if w.notifying == nil || a.Resource == nil || !changes(a.Task, 0) && a.Task != "notify" && !recurring(a) {
+		return nil
+	}
+	return w.notifying[w.l.family(a.Resource.ID)]
+}
