@@ -69,7 +69,7 @@ var Endpoints = []Endpoint{
 	{"GET", PathLocal, acl.StatusRead, "what this node sees: links, raft, runner"},
 	{"POST", PathPropose, "", "propose a log entry; the verb is the entry's"},
 	{"POST", PathToken, acl.TokenIssue, "issue a join token"},
-	{"POST", PathStop, acl.MemberStop, "leave in order and stop this node"},
+	{"POST", PathStop, acl.MemberStop, "leave in order and stop this node; with all=1 all members that are online, from feature level 4 on"},
 	{"POST", PathRecover, acl.ClusterRecover, "go on as the only voter; the named nodes are off"},
 	{"POST", PathInit, acl.ClusterInit, "make a new cluster with this node"},
 	{"POST", PathJoin, acl.ClusterInit, "join a cluster with a token"},
@@ -395,6 +395,15 @@ type Local struct {
 
 	// Lost are the nodes that are not there, as far as this process of the daemon saw them go.
 	Lost []Lost `json:"lost,omitempty"`
+}
+
+// StopReply says how a node has left.
+type StopReply struct {
+	Node string `json:"node,omitempty"`
+	// StartFirst are the nodes that have the last votes: the cluster does not come up again without them.
+	StartFirst []string `json:"start_first,omitempty"`
+	// Unfinished are the members that were to stop with it and are not known to have stopped their services.
+	Unfinished []string `json:"unfinished,omitempty"`
 }
 
 // Lost is a node that went. One that left in order had stopped its services before.

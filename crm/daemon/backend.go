@@ -106,19 +106,12 @@ func (b backend) Join(ctx context.Context, r api.JoinRequest) error {
 	return b.p.found(ctx, "cluster-joined", map[string]any{"name": r.Node}, func() error { return joinCluster(ctx, b.p.paths, r) })
 }
 
-func (b backend) Stop(ctx context.Context, actor string) error {
+func (b backend) Stop(ctx context.Context, actor string, all bool) (api.StopReply, error) {
 	d := b.p.current()
 	if d == nil {
-		return syscall.Kill(os.Getpid(), syscall.SIGTERM) // there is nothing to leave
+		return api.StopReply{}, syscall.Kill(os.Getpid(), syscall.SIGTERM) // there is nothing to leave
 	}
-	d.noteLast(ctx, "stop", addWho(map[string]any{"actor": actor, "name": d.name}, server.Caller(ctx)))
-	d.loop.post(func() { d.loop.n.Leave(d.loop.now(), time.Now()) })
-	select {
-	case <-d.loop.quit:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return d.stopInOrder(ctx, actor, all)
 }
 
 func (b backend) Token(ctx context.Context, r api.TokenRequest, actor string) (api.TokenReply, error) {

@@ -199,6 +199,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.loop.onAlerts = d.alerts.tell
 	d.deferred = newDeferrals(d.net.all)
 	d.loop.onDeferred = d.deferred.set
+	d.relayNotifications()
 	peer.Handle(d.peers, peer.MaxNotice, func(_ context.Context, _ membership.NodeID, n *deferredNotice) {
 		d.deferred.take(n, time.Now())
 	}, peer.KindDeferred)

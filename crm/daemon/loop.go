@@ -73,18 +73,19 @@ type loop struct {
 	quit        chan struct{} // closed when the loop has ended
 	failed      chan error    // has room for the one error that ends the loop
 
-	feed       func(until time.Duration) // lets the watchdog be fed; 0 = disarms it
-	byHand     func(agents.Result)       // takes the result of an operation by hand; must not block
-	onDecision func(controller.DecisionRecord)
-	onAlerts   func(*cib.Configuration, []alert.Event) // must not block
-	onStart    func(*agents.Request)
-	spared     func(*agents.Request) bool                    // whether it is not to be carried out now
-	onMessages func([]command.Applied)                       // takes messages from client to client; must not block
-	onStates   func([]*command.State)                        // takes the state after each entry; must not block
-	onAnswer   func(took time.Duration)                      // a decision was made
-	onDeferred func(term uint64, list []controller.Deferral) // takes what this node, as the leader, does not begin yet
-	deferred   [2]uint64                                     // term and number of the last such list
-	decide     func(policy.Input) (*policy.Decision, error)  // the policy; nil = policy.Decide
+	feed         func(until time.Duration) // lets the watchdog be fed; 0 = disarms it
+	byHand       func(agents.Result)       // takes the result of an operation by hand; must not block
+	onDecision   func(controller.DecisionRecord)
+	onPeerNotice func(node.PeerNotice)
+	onAlerts     func(*cib.Configuration, []alert.Event) // must not block
+	onStart      func(*agents.Request)
+	spared       func(*agents.Request) bool                    // whether it is not to be carried out now
+	onMessages   func([]command.Applied)                       // takes messages from client to client; must not block
+	onStates     func([]*command.State)                        // takes the state after each entry; must not block
+	onAnswer     func(took time.Duration)                      // a decision was made
+	onDeferred   func(term uint64, list []controller.Deferral) // takes what this node, as the leader, does not begin yet
+	deferred     [2]uint64                                     // term and number of the last such list
+	decide       func(policy.Input) (*policy.Decision, error)  // the policy; nil = policy.Decide
 
 	waiting     map[replica.RequestID]chan node.Reply // owned by the loop's goroutine, as what follows
 	left        bool
@@ -287,6 +288,11 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		}
 		for _, id := range out.Lost {
 			l.net.Ping(id)
+		}
+		for _, n := range out.PeerNotices {
+			if l.onPeerNotice != nil {
+				l.onPeerNotice(n)
+			}
 		}
 		for _, r := range out.Routes {
 			l.net.Route(r)

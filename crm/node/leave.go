@@ -16,14 +16,13 @@ func (n *Node) released() bool {
 
 // mayGo reports whether this node, which leaves in order, can go without taking the quorum from nodes that need it.
 func (v *votes) mayGo() bool {
-	if !slices.Contains(v.conf.Voters, v.n.cfg.RaftID) {
-		return true
-	}
 	view := v.n.mem.core.View()
-	if !v.few(&view) || !slices.ContainsFunc(view.Members, v.needsVote) {
+	needed := slices.Contains(v.conf.Voters, v.n.cfg.RaftID) && v.few(&view) && slices.ContainsFunc(view.Members, v.needsVote)
+	// When all stop, each node stays until the last is done, so that whoever has asked for it learns the outcome.
+	if !needed && (!v.n.together || len(v.n.unfinished()) == 0) {
 		return true
 	}
-	if v.goBy == 0 {
+	if v.goBy == 0 || v.n.othersStop() {
 		v.goBy = v.n.now.Add(v.n.mem.limits.Leave)
 	}
 	return v.n.now >= v.goBy

@@ -434,7 +434,7 @@ func (m *members) leaderCheck() {
 	role := m.n.con.role
 	if role.State == replica.Leader {
 		m.asked = nil
-		if m.bye || m.n.votes.barred() && m.n.votes.known() {
+		if m.bye && !m.n.together || m.n.votes.barred() && m.n.votes.known() {
 			m.handOver()
 		}
 		m.handOverIfUnknown()

@@ -19,6 +19,8 @@ package node
 
 import (
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -95,6 +97,8 @@ type Output struct {
 	Lost []membership.NodeID
 	// Routes are peers whose messages are to take another link.
 	Routes []Route
+	// PeerNotices go to other members, which give them to PeerNotice.
+	PeerNotices []PeerNotice
 
 	Start  []agents.Request
 	Cancel []string
@@ -189,6 +193,7 @@ type Node struct {
 	found        found
 	defs         definitions
 	leaving      bool
+	together     bool // all members leave with it
 	gone         bool
 	started      bool
 	conf         bool // a change of the raft members is under way
@@ -239,14 +244,14 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 	}
 	n := &Node{
 		cfg: cfg, now: now, wall: wall, exec: exec,
-		con: consensus{name: cfg.Name, incarnation: cfg.Incarnation, state: cfg.State, own: map[replica.RequestID]ownRequest{}},
-		member: controller.NewMember(controller.MemberConfig{Node: cfg.Name, Boot: cfg.Boot, Incarnation: uint64(cfg.Incarnation),
-			QuorumTimeout: cfg.Timing.QuorumTimeout}, time.Duration(now)),
+		con:  consensus{name: cfg.Name, incarnation: cfg.Incarnation, state: cfg.State, own: map[replica.RequestID]ownRequest{}},
 		runs: map[executor.Key]command.ActionID{}, devices: map[string]bool{}, unacked: map[string]command.ActionID{},
 	}
 	n.reports.received = map[membership.RaftID]receivedReport{}
 	n.lineage.peers = map[membership.RaftID]peerLineage{}
 	n.twins.of = map[membership.NodeID]*memberTwins{}
+	n.member = controller.NewMember(controller.MemberConfig{Node: cfg.Name, Boot: cfg.Boot, Incarnation: uint64(cfg.Incarnation),
+		QuorumTimeout: cfg.Timing.QuorumTimeout, Hears: n.hearsMember}, time.Duration(now))
 	cfg.Replica.Fellows = n.con.fellows
 	if n.con.rep, err = replica.New(cfg.Replica); err != nil {
 		return nil, err
@@ -411,6 +416,7 @@ func (n *Node) Ready() Output {
 		n.work()
 	}
 	n.executorOutput()
+	n.sendPeerNotices()
 	n.mem.events()
 	out := n.out
 	n.out = Output{}
@@ -425,7 +431,7 @@ func (n *Node) Ready() Output {
 // HasReady reports whether Ready has something to give.
 func (n *Node) HasReady() bool {
 	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Messages)+len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
-		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
+		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.PeerNotices)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
 		n.mem.core.HasReady() || n.learnersReady() || n.out.BacklogChanged || n.out.PingRunner
 }
 
@@ -449,6 +455,9 @@ func (n *Node) goodbye() {
 		return
 	}
 	n.gone = true
+	if first := n.Stopped().StartFirst; slices.Contains(first, n.cfg.Name) {
+		n.note(Info, "this node takes the last votes with it: start this one first", "voters", strings.Join(first, ","))
+	}
 	n.own.leave()
 	n.mem.core.Goodbye(n.now)
 	n.mem.events()
@@ -496,6 +505,7 @@ func (n *Node) work() {
 		}
 		n.do(p)
 	}
+	n.sendPeerNotices()
 	n.mem.leaderCheck()
 	n.examine()
 	n.sendReports()
@@ -514,7 +524,9 @@ func (n *Node) work() {
 			}
 		}
 		n.writeDamped()
-		n.raftMembers()
+		if !n.together {
+			n.raftMembers()
+		}
 	}
 	n.sendResults()
 	if n.leaving && (n.member.Quiet() && n.self.mayDisarm() || n.con.state.ClusterID == "") {

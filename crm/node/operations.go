@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/executor"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 	"github.com/quorate/quorate/membership"
@@ -125,7 +126,21 @@ func (n *Node) do(p command.Pending) {
 	if p.Class == agents.ClassFence && n.fenceDevice(key, &p) {
 		return
 	}
+	if cib.IsConnectionAgent(p.Class, p.Provider, p.Type) {
+		n.refuseConnection(key, &p)
+		return
+	}
 	n.exec.Do(n.now, n.start(key, index, &p))
+}
+
+// refuseConnection answers an operation of the connection to a remote node. None is ever active, and its agent only describes parameters.
+func (n *Node) refuseConnection(key executor.Key, p *command.Pending) {
+	r := command.Result{LastChange: n.wall.Unix()}
+	if p.Task != "stop" {
+		r.RC, r.Status, r.ExitReason = int(agents.RCNotInstalled), command.StatusNotInstalled, command.NoConnections
+	}
+	delete(n.runs, key)
+	n.local = append(n.local, localResult{p.ID, r})
 }
 
 // start builds the executor's form of a pending operation.

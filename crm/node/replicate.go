@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
+	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/membership"
 )
 
@@ -93,6 +94,11 @@ func (n *Node) Propose(now membership.Instant, wall time.Time, e *command.Entry)
 	}
 	if err := n.mem.checkTimings(e); err != nil {
 		return replica.RequestID{}, err
+	}
+	if e.Config != nil {
+		if err := verify.CheckChanges(n.con.state.Document, e.Config.Changes); err != nil {
+			return replica.RequestID{}, err
+		}
 	}
 	e.Time = wallMS(wall)
 	return n.con.propose(now, e)
@@ -222,6 +228,7 @@ func (n *Node) applied(a applied) {
 		n.damped.Applied(n.con.state, time.Duration(n.now))
 	}
 	n.fences.applied()
+	n.obeyStopAll(a.outcomes)
 	if n.started && n.released() && n.votes.mayGo() {
 		n.goodbye()
 	}

@@ -278,6 +278,16 @@ func (c *Client) Token(ctx context.Context, r api.TokenRequest) (*api.TokenReply
 	return reply, c.do(ctx, "POST", api.PathToken, r, reply)
 }
 
+// Leave is Stop that also says how the node has left. With all, every member that is online stops; that needs quorum and feature level 4.
+func (c *Client) Leave(ctx context.Context, all bool) (reply api.StopReply, err error) {
+	path := api.PathStop
+	if all {
+		path += "?all=1"
+	}
+	err = c.do(ctx, "POST", path, struct{}{}, &reply)
+	return reply, err
+}
+
 // Stop has the node leave in order and stop.
 func (c *Client) Stop(ctx context.Context) error {
 	return c.do(ctx, "POST", api.PathStop, struct{}{}, nil)

@@ -24,7 +24,8 @@ type Backend interface {
 	Local() api.Local
 	Node() string // its name alone, which costs nothing
 	Token(ctx context.Context, r api.TokenRequest, actor string) (api.TokenReply, error)
-	Stop(ctx context.Context, actor string) error
+	// Stop has this node, or with all every member that is online, leave in order. It returns when this node has left.
+	Stop(ctx context.Context, actor string, all bool) (api.StopReply, error)
 	Recover(ctx context.Context, r api.RecoverRequest, actor string) (api.RecoverReply, error)
 	// Run runs an operation by hand and returns when it has ended, or why it was not run.
 	Run(ctx context.Context, r api.RunRequest, actor string) (api.RunReply, error)

@@ -79,7 +79,9 @@ func (b *fakeBackend) Token(context.Context, api.TokenRequest, string) (api.Toke
 	return api.TokenReply{}, nil
 }
 
-func (b *fakeBackend) Stop(context.Context, string) error { return nil }
+func (b *fakeBackend) Stop(context.Context, string, bool) (api.StopReply, error) {
+	return api.StopReply{}, nil
+}
 
 func (b *fakeBackend) Recover(context.Context, api.RecoverRequest, string) (api.RecoverReply, error) {
 	return api.RecoverReply{}, nil

@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/transport/keyring"
 )
 
@@ -353,7 +354,8 @@ func (s *Server) reply(w http.ResponseWriter, err error) {
 	default:
 		var refused *RefusedError
 		var cut *command.CutOffError
-		if errors.As(err, &refused) || errors.As(err, &cut) {
+		var unsupported *verify.UnsupportedError
+		if errors.As(err, &refused) || errors.As(err, &cut) || errors.As(err, &unsupported) {
 			s.fail(w, http.StatusUnprocessableEntity, api.Error{Code: api.CodeRefused, Message: err.Error()})
 			return
 		}
@@ -648,10 +650,11 @@ func (s *Server) token(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 }
 
 func (s *Server) stop(w http.ResponseWriter, r *http.Request, id acl.Identity) error {
-	if err := s.cfg.Backend.Stop(r.Context(), id.String()); err != nil {
+	reply, err := s.cfg.Backend.Stop(r.Context(), id.String(), r.URL.Query().Get("all") == "1")
+	if err != nil {
 		return err
 	}
-	return write(w, r, struct{}{})
+	return write(w, r, reply)
 }
 
 func (s *Server) recover(w http.ResponseWriter, r *http.Request, id acl.Identity) error {

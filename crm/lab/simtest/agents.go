@@ -333,6 +333,11 @@ func (m *machine) run(p *process, req agents.Request) {
 			end = func() { m.demoted(s) }
 		}
 	}
+	if was := ok; w.scriptAgent != nil {
+		if w.scriptAgent(m, &req, &took, &ok); ok != was {
+			end = func() {}
+		}
+	}
 	if took > req.Timeout {
 		took, ok = req.Timeout, agents.RCGeneric
 	}

@@ -480,6 +480,12 @@ func (p *process) output(out node.Output) {
 	for _, id := range out.Renew {
 		w.net.renew(p, id)
 	}
+	for _, n := range out.PeerNotices {
+		if to := w.machine(n.To); to != nil && to.proc != nil && w.net.together(m, to) {
+			peer := to.proc
+			w.after(w.net.delay, func() { peer.input(func() { peer.n.PeerNotice(peer.now(), peer.wall(), m.id, n.Notice) }) })
+		}
+	}
 	for _, msg := range out.Messages {
 		w.mixMessage(msg)
 		w.checks.promise(p, msg)

@@ -63,10 +63,10 @@ func (o *operations) notify(m *machine, req *agents.Request) {
 	operation := req.Meta["notify_operation"]
 	for _, of := range notified(req) {
 		n := notice{m.name, operation, of}
-		// After a fault an operation may go on of which the cluster knows nothing: its process or node was lost.
-		running := (o.orderly || o.w.checks.calm) && o.w.machineByName(of).busyWith("cp", agents.Operation(operation))
+		running := o.w.machineByName(of).busyWith("cp", agents.Operation(operation))
 		if req.Meta["notify_type"] == "pre" {
-			if running {
+			// What a node without quorum has begun by itself is known to nobody else.
+			if running && !o.w.machineByName(of).busyAlone("cp") {
 				o.w.violate("I11", "%s is told that a %s on %s is to come, which goes on", m.name, operation, of)
 			}
 			if o.told[n]++; o.orderly && o.told[n] > 1 {
@@ -143,6 +143,14 @@ func (m *machine) busyWith(resource string, operations ...agents.Operation) bool
 		}
 	}
 	return false
+}
+
+// busyAlone reports whether an operation of a resource goes on on the machine that its node has decided on by itself.
+func (m *machine) busyAlone(resource string) bool {
+	return slices.ContainsFunc(m.runOrder, func(id string) bool {
+		r := m.runs[id]
+		return r != nil && r.result == nil && !r.killed && r.req.Resource == resource && r.own()
+	})
 }
 
 // arriving names the machine on which a service arrives that is on its way; "" = there is none.

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/agents"
 )
 
 // epoch is the wall clock at the beginning of a run. It is a whole second far from any turn of a day.
@@ -110,6 +112,8 @@ type world struct {
 	retired []string
 
 	recent recentPace
+	// scriptAgent, where a script sets it, may change how long an operation takes and have it fail before its end.
+	scriptAgent func(m *machine, req *agents.Request, took *time.Duration, rc *agents.ExitCode)
 
 	hash uint64
 	log  []string // newest lines last, bounded by maxLog

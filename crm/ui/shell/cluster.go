@@ -30,7 +30,7 @@ func clusterLevel() *level {
 		{name: "trace", json: true, example: "crm cluster trace", help: "show the messages that come to this node from the others, in words, until it is interrupted; the audit log has who looked", run: (*Shell).cmdClusterTrace},
 		{name: "token", json: true, args: "create [NODE] [--lifetime TIME] | list | revoke ID", example: "crm cluster token create beta", help: "make, list or revoke join tokens", run: (*Shell).cmdToken},
 		{name: "start", args: "[--all | NODE ...]", example: "crm cluster start --all", help: "start the daemon on this node, or on others by ssh", run: (*Shell).cmdStart},
-		{name: "stop", args: "[--all | NODE ...]", example: "crm cluster stop --all", help: "move everything away from this node and stop its daemon; other nodes by ssh", run: (*Shell).cmdStop},
+		{name: "stop", args: "[--all | NODE ...]", example: "crm cluster stop --all", help: "move everything away from this node and stop its daemon; --all stops the whole cluster, named nodes are reached by ssh", run: (*Shell).cmdStop},
 		{name: "restart", args: "[--all | NODE ...]", example: "crm cluster restart --all", help: "stop and start the daemon on this node, or on others by ssh, one after the other", run: (*Shell).cmdRestart},
 		{name: "status", json: true, help: "show this node's view: leader, quorum, members, links", run: (*Shell).cmdClusterStatus},
 		{name: "health", json: true, help: "check members, links, quorum, clocks, certificates and disk; the exit code says whether all is well", run: (*Shell).cmdHealth},
@@ -234,6 +234,11 @@ func (s *Shell) cmdStart(c *call) error {
 }
 
 func (s *Shell) cmdStop(c *call) error {
+	if slices.Equal(c.args, []string{"--all"}) {
+		if done, err := s.stopAll(c); done {
+			return err
+		}
+	}
 	if done, err := s.severalNodes(c, "stop", s.cmdStop); done {
 		return err
 	}
@@ -241,7 +246,8 @@ func (s *Shell) cmdStop(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := cl.Stop(c.ctx); err != nil {
+	reply, err := cl.Leave(c.ctx, false)
+	if err != nil {
 		if errors.Is(err, client.ErrNotRunning) {
 			s.info("the daemon does not run on this node")
 			return nil
@@ -249,6 +255,7 @@ func (s *Shell) cmdStop(c *call) error {
 		return explain(err)
 	}
 	s.info("this node has stopped in order")
+	s.sayStartFirst(reply)
 	return nil
 }
 

@@ -60,11 +60,11 @@ func (b fakeBackend) Token(_ context.Context, r api.TokenRequest, _ string) (api
 	return api.TokenReply{Token: "TOKEN-" + r.Node}, nil
 }
 
-func (b fakeBackend) Stop(context.Context, string) error {
+func (b fakeBackend) Stop(_ context.Context, _ string, all bool) (api.StopReply, error) {
 	b.cluster.mu.Lock()
 	defer b.cluster.mu.Unlock()
-	b.cluster.stopped = true
-	return nil
+	b.cluster.stopped, b.cluster.stoppedAll = true, all
+	return b.cluster.stopReply, nil
 }
 
 func (b fakeBackend) Run(_ context.Context, r api.RunRequest, _ string) (api.RunReply, error) {

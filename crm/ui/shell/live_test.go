@@ -30,19 +30,21 @@ type cluster struct {
 	t      testing.TB
 	socket string
 
-	mu      sync.Mutex // guards state, local and stopped
-	state   *command.State
-	seal    *sealed.Key
-	local   api.Local
-	stopped bool
-	run     func(api.RunRequest) (api.RunReply, error) // of an operation by hand
-	audits  func(audit.Query) ([]audit.Answer, error)
-	dump    func(api.DumpRequest) (api.DumpReply, error)
-	drill   func(api.DrillRequest) (api.DrillReply, error)
-	policy  *acl.Policy
-	asked   int    // how often the node was asked for its own view
-	quorum  int    // at which of these questions it has quorum again
-	cutOff  func() // not nil: what happens while the leader is asked, who then does not answer
+	mu         sync.Mutex // guards state, local and stopped
+	state      *command.State
+	seal       *sealed.Key
+	local      api.Local
+	stopped    bool
+	stoppedAll bool
+	stopReply  api.StopReply
+	run        func(api.RunRequest) (api.RunReply, error) // of an operation by hand
+	audits     func(audit.Query) ([]audit.Answer, error)
+	dump       func(api.DumpRequest) (api.DumpReply, error)
+	drill      func(api.DrillRequest) (api.DrillReply, error)
+	policy     *acl.Policy
+	asked      int    // how often the node was asked for its own view
+	quorum     int    // at which of these questions it has quorum again
+	cutOff     func() // not nil: what happens while the leader is asked, who then does not answer
 }
 
 func newCluster(t testing.TB) *cluster {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -41,9 +42,15 @@ func TestCluster_All(t *testing.T) {
 	if got := asked(); code != 1 || strings.Contains(got, "n2") || !strings.Contains(err, "no route") {
 		t.Errorf("restart with a node that is not reached: exit %d, asked for %q, %s", code, got, err)
 	}
+	c.stopReply = api.StopReply{Node: "n1", StartFirst: []string{"n1"}, Unfinished: []string{"n2"}}
+	code, _, err = c.crm("cluster", "stop", "--all")
+	if got := asked(); code != 1 || got != "" || !c.stoppedAll || !strings.Contains(err, "start this one first") || !strings.Contains(err, "may still run on n2") {
+		t.Errorf("stop --all with quorum: exit %d, ssh was asked for %q, all stop: %v, %s", code, got, c.stoppedAll, err)
+	}
+	c.stopped, c.local.Quorate = false, false
 	code, _, err = c.crm("cluster", "stop", "--all")
 	if got := asked(); code != 1 || !strings.Contains(got, "n2: crm") || !strings.Contains(got, "n3: crm") || !c.stopped || !strings.Contains(err, "node n3") {
-		t.Errorf("stop --all: exit %d, asked for %q, this node stops: %v, %s", code, got, c.stopped, err)
+		t.Errorf("stop --all without quorum: exit %d, asked for %q, this node stops: %v, %s", code, got, c.stopped, err)
 	}
 }
 
