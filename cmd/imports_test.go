@@ -98,6 +98,7 @@ var binaries = []struct {
 }{
 	{"cmd/crm", []string{"go.etcd.io/raft/v3", "go.etcd.io/bbolt", module + "crm/node/controller", module + "crm/node", module + "crm/store/replica", module + "crm/store/raftlog", module + "crm/daemon",
 		module + "transport/datagram", module + "transport/stream", module + "agents/subprocess"}, "the client side has nothing of the daemon in it"},
+	{"cmd/quorate-web", []string{module + "crm/ui/shell", module + "crm/ui/compat", module + "crm/daemon"}, "the page calls crm/admin, and runs no command of the shell"},
 	{"cmd/quorated", []string{module + "crm/ui/shell", module + "crm/ui/compat", module + "crm/lab"}, "the daemon has nothing of the shell or the lab in it"},
 }
 

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/crm/api/client"
@@ -37,15 +38,14 @@ func (d *Draft) Change(_ context.Context, _ string, _ client.Scope, edit func(do
 // With returns the view with the configuration of another document.
 func (v *View) With(doc *cib.Document) *View {
 	out := *v
-	next := *v.Document
-	next.Config = doc.Config
-	out.Document = &next
-	if v.State != nil {
-		st, stored := *v.State, *v.State.Document
-		stored.Config = doc.Config
-		st.Document = &stored
-		out.State = &st
+	if v.State == nil {
+		out.Document = doc
+		return &out
 	}
+	st, stored := *v.State, *v.State.Document
+	stored.Config = doc.Config
+	st.Document = &stored
+	out.State, out.Document = &st, command.PolicyDocument(&st, v.Leader)
 	return &out
 }
 
@@ -69,3 +69,17 @@ func (d *Draft) Propose(_ context.Context, e *command.Entry) error {
 
 // WaitFor implements Cluster. Nothing is carried out in a draft.
 func (d *Draft) WaitFor(context.Context, time.Duration, []string) error { return ErrNeedsCluster }
+
+// Foreseen is the view on which changes of a snapshot are tried. It has quorum, since without that no change is made.
+func Foreseen(snap *editor.Snapshot) *View {
+	if snap.State == nil {
+		return &View{Document: snap.Doc, Quorate: snap.Doc.Head.HaveQuorum == "" || cib.IsTrue(snap.Doc.Head.HaveQuorum)}
+	}
+	v := &View{State: snap.State, Quorate: true}
+	// A decision needs some leader, and any member that is online will do.
+	if at := slices.IndexFunc(snap.State.Members, func(m command.Member) bool { return m.Online && !m.Removed }); at >= 0 {
+		v.Leader = snap.State.Members[at].Name
+	}
+	v.Document = command.PolicyDocument(snap.State, v.Leader)
+	return v
+}

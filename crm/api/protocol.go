@@ -35,6 +35,10 @@ const (
 	PathNodeOrder   = "/v2/nodes/order"
 	PathResourceDo  = "/v2/resources/order"
 	PathTicketOrder = "/v2/tickets/order"
+	PathVerdict     = "/v2/health"
+	PathExplain     = "/v2/explain"
+	PathPlan        = "/v2/configuration/plan"
+	PathApply       = "/v2/configuration/apply"
 	PathEvents2     = "/v2/events"
 	PathAccess2     = "/v2/access"
 	PathAgents2     = "/v2/agents"
@@ -52,6 +56,8 @@ const (
 // Routes is version 2 of the protocol.
 var Routes = []Route{
 	{Endpoint: Endpoint{"GET", PathCluster, acl.StatusRead, "The cluster as a whole."}, Out: Cluster{}},
+	{Endpoint: Endpoint{"GET", PathVerdict, acl.StatusRead, "Whether everything runs that should, and the cluster would survive the loss of each node: the verdict of `crm status`, with what to do."},
+		Query: []Parameter{{"stale", "1 = by what this node has, without asking the leader"}}, Out: Verdict{}},
 	{Endpoint: Endpoint{"GET", PathNodes, acl.StatusRead, "All nodes with their states; the same on each node."}, Out: []Node{}},
 	{Endpoint: Endpoint{"GET", PathLinks, acl.StatusRead, "All links from node to node: which of them carry heartbeats."}, Out: []LinkState{}},
 	{Endpoint: Endpoint{"GET", PathResources, acl.StatusRead, "Resources with where they are active; groups and clones have theirs in them."}, Out: []Resource{}},
@@ -69,6 +75,11 @@ var Routes = []Route{
 		Query: []Parameter{{"name", "of the client; needs client:name for it"}}, Out: Message{}, Media: EventStream},
 	{Endpoint: Endpoint{"POST", PathMessages, "", "Sends messages to all clients of a name, on all nodes or one, and answers when each node has said how many took them."}, In: Send{}, Out: Delivery{}},
 	{Endpoint: Endpoint{"GET", PathDefinition, acl.ConfigRead, "The configuration."}, Query: []Parameter{{"form", "xml as Pacemaker writes it (default), or toml"}}, Media: XML},
+	{Endpoint: Endpoint{"POST", PathPlan, acl.ConfigRead, "What applying a definition would do, as `crm plan` says it. Nothing is changed."}, In: Definition{}, Out: Plan{}},
+	{Endpoint: Endpoint{"POST", PathApply, acl.ConfigRead, "Make a definition the whole configuration, as `crm apply` does. The caller also needs the right to each change. It is refused if its plan has errors."},
+		In: ApplyRequest{}, Out: ApplyReply{}},
+	{Endpoint: Endpoint{"GET", PathExplain, acl.ConfigRead, "Why a resource is where it is, as `crm explain` says it."},
+		Query: []Parameter{{"resource", "which one"}, {"node", "why it is, or is not, on this node"}, {"if", "after this change, such as `node alpha lost`; up to 20 times"}}, Out: Explanation{}},
 	{Endpoint: Endpoint{"GET", PathDecisions, acl.ConfigRead, "What the node decided while it led, newest first."}, Query: []Parameter{{"most", "at most so many"}}, Out: []Decision{}},
 	{Endpoint: Endpoint{"GET", PathAccess2, "", "What the caller may do, or another user."}, Query: []Parameter{{"user", "who; needs acl:read"}, {"verb", "ask about this verb"}, {"object", "and this object"}}, Out: AccessReply{}},
 	{Endpoint: Endpoint{"GET", PathAgents2, acl.AgentRead, "The agents of this node."}, Query: []Parameter{{"class", "only of this class, such as ocf"}}, Out: []string{}},

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -181,6 +182,27 @@ func TestOrders_EachFrontEnd(t *testing.T) {
 					}
 				}
 			})
+		}
+	}
+}
+
+// The API takes each order by itself. The shell and the reference have to name it.
+func TestOrders_EachIsOffered(t *testing.T) {
+	reference, err := os.ReadFile("../../docs/reference-api.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &cluster{t: t}
+	for _, o := range ops.Orders {
+		_, section, _ := strings.Cut(strings.ToLower(string(reference)), "### "+string(o.Target)+"order")
+		if section, _, _ = strings.Cut(section, "###"); !strings.Contains(section, " "+o.Name) {
+			t.Errorf("the reference lacks the %s order %s: name it in crm/api/protocol.go", o.Target, o.Name)
+		}
+		if o.Target == ops.Ticket || o.Target == ops.Resource && o.Name == "ready" {
+			continue // these are words of "site ticket" and "resource maintenance"
+		}
+		if said, ok := c.run("crm " + string(o.Target) + " " + o.Name + " --help"); !ok {
+			t.Errorf("the shell lacks the %s order %s: %s", o.Target, o.Name, said)
 		}
 	}
 }

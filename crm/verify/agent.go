@@ -26,13 +26,21 @@ type agentChecker struct {
 	twins     map[[3]string]bool         // two primitives and what they share: reported
 	secrets   *cib.Secrets
 	problems  []cib.Problem
+	// old has the resources before the change, and misfits is how grave a new value of the wrong type is.
+	old     map[string]*cib.Resource
+	misfits cib.Severity
 }
 
 // Agents returns what metadata says against the primitives and templates that after changes or adds.
 func Agents(before, after *cib.Document, metadata Metadata) []cib.Problem {
+	return changedAgents(before, after, metadata, cib.Error)
+}
+
+func changedAgents(before, after *cib.Document, metadata Metadata, misfits cib.Severity) []cib.Problem {
 	old := make(map[string]*cib.Resource)
 	cib.EachResource(&before.Config, func(r, _ *cib.Resource) { old[r.ID] = r })
 	k := newAgentChecker(after, metadata)
+	k.old, k.misfits = old, misfits
 	cib.EachResource(&after.Config, func(r, _ *cib.Resource) {
 		runs := r.Kind == cib.Primitive || r.Kind == cib.Template
 		x, y := cib.Object{Resource: old[r.ID]}, cib.Object{Resource: r}
@@ -48,7 +56,7 @@ func Agents(before, after *cib.Document, metadata Metadata) []cib.Problem {
 }
 
 func newAgentChecker(doc *cib.Document, metadata Metadata) *agentChecker {
-	k := &agentChecker{doc: doc, templates: templatesOf(doc), metadata: metadata, asked: make(map[string]answer), peers: make(map[string][]*cib.Resource), twins: make(map[[3]string]bool)}
+	k := &agentChecker{doc: doc, misfits: cib.Error, templates: templatesOf(doc), metadata: metadata, asked: make(map[string]answer), peers: make(map[string][]*cib.Resource), twins: make(map[[3]string]bool)}
 	k.secrets = cib.NewSecrets(&doc.Config, Marked(func(agent string) (*agents.Metadata, error) { a := k.ask(agent); return a.meta, a.err }))
 	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
 		if r.Kind == cib.Primitive && r.Type != "" {
@@ -112,6 +120,7 @@ func (k *agentChecker) resource(r *cib.Resource) {
 		return
 	}
 	k.parameters(r, pattern, a.meta, agent)
+	k.types(r, a.meta)
 	k.operations(r, a.meta, agent)
 	k.timeouts(r, a.meta)
 	k.unique(r, a.meta, agent)

@@ -76,6 +76,9 @@ func Problems(in Input) []cib.Problem {
 	if in.Metadata == nil {
 		return out
 	}
+	if in.Before == nil { // the values may be stored ones, which work
+		return append(out, changedAgents(before, in.After, in.Metadata, cib.Warning)...)
+	}
 	return append(out, Agents(before, in.After, in.Metadata)...)
 }
 

@@ -7,6 +7,14 @@ groups:
         expr: ha_cluster_scrape_success{collector="pacemaker"} == 0 or (up == 0 and on (job, instance) last_over_time(quorate_up[7d]))
         for: 1m
         annotations: {summary: "{{ $labels.instance }} gives no data: its daemon or crm web is down, or may not read"}
+      - alert: ClusterCritical # the verdict of crm status, which also says what to do
+        expr: max by (job) (quorate_health{state="critical"}) == 1
+        for: 1m
+        annotations: {summary: "a service is down, or the cluster needs a person to get on: crm status"}
+      - alert: ClusterNotHealthy
+        expr: min by (job) (quorate_health{state="healthy"}) == 0 unless max by (job) (quorate_health{state="critical"}) == 1
+        for: 15m
+        annotations: {summary: "the cluster might not survive the loss of a node, or has not recovered yet: crm status"}
       - alert: ClusterNodeNotFenced
         expr: max by (job, node) (ha_cluster_pacemaker_nodes{status="unclean"}) == 1
         for: 1m

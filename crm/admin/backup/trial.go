@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin/drill"
+	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy"
@@ -76,7 +77,7 @@ func Try(c *Content, now time.Time) (*Trial, error) {
 	limited.Config.Constraints = append(limited.Config.Constraints, c.bans(&limited.Config, t.Nodes)...)
 	in, err := drill.Online(policy.Input{Document: limited, Now: now, Quorate: true}, t.Nodes)
 	if err == nil {
-		in, err = drill.Settle(in)
+		in, err = forecast.Settle(in)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("start of the restored cluster: %w", err)

@@ -7,19 +7,15 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/simulate"
-	"github.com/quorate/quorate/crm/transition"
 )
-
-// maxRounds bounds the transitions until nothing more is to be done. Usual configurations need two.
-const maxRounds = 20
 
 // Scenario is a disaster.
 type Scenario struct {
@@ -36,10 +32,12 @@ type Service struct {
 	Resource string   `json:"resource"`
 	Before   []string `json:"before"` // nodes, with " (Promoted)" where it is that
 	After    []string `json:"after"`
-	// Milliseconds is how long it is away at worst; 0 = it goes on somewhere all the time, -1 = it does not come back.
+	// Milliseconds is how long it is down; 0 = it goes on somewhere all the time, -1 = it does not come back.
 	Milliseconds int64 `json:"milliseconds"`
 	// Recorded says that the time is that of operations in the past, not of time-outs.
 	Recorded bool `json:"recorded"`
+	// Worst is how long it is down if each operation succeeds just before its timeout.
+	Worst int64 `json:"worst_milliseconds,omitempty"`
 }
 
 // Result is how a scenario ended.
@@ -66,116 +64,7 @@ func Online(in policy.Input, nodes []string) (policy.Input, error) {
 	return in, nil
 }
 
-// Settle plays what the cluster would do until nothing more is to be done.
-func Settle(in policy.Input) (policy.Input, error) {
-	in, _, err := settle(in, in.Document)
-	return in, err
-}
-
-// finish is when a resource is there again.
-type finish struct {
-	after    time.Duration
-	recorded bool
-}
-
-// settle also returns, for each resource that was started or promoted, when that was done. Times on record are those of known.
-func settle(in policy.Input, known *cib.Document) (policy.Input, map[string]finish, error) {
-	done := map[string]finish{}
-	var passed time.Duration
-	for range maxRounds {
-		d, err := policy.Decide(in)
-		if err != nil {
-			return in, nil, err
-		}
-		// The start and stop of a group whose members have to wait are planned each time, and change nothing.
-		if !slices.ContainsFunc(d.Graph.Synapses, func(s transition.Synapse) bool { return s.Action.Kind != transition.PseudoEvent }) {
-			return in, done, nil
-		}
-		w := walk{graph: d.Graph, known: known, ends: make([]finish, len(d.Graph.Synapses)), seen: make([]bool, len(d.Graph.Synapses))}
-		var all time.Duration
-		for i := range d.Graph.Synapses {
-			end := w.end(i)
-			all = max(all, end.after)
-			if a := &d.Graph.Synapses[i].Action; a.Kind == transition.ResourceOp && (a.Task == "start" || a.Task == "promote" || a.Task == "migrate_from") {
-				id := configID(d.Cluster, a.Resource.ID)
-				if end.after += passed; end.after >= done[id].after {
-					done[id] = end
-				}
-			}
-		}
-		x := simulate.Execute(in.Document, d, nil, in.Now)
-		if x.Terminated {
-			return in, nil, fmt.Errorf("the cluster would wait for ever: a transition has actions that can never begin")
-		}
-		in.Document = x.Document
-		passed += all
-	}
-	return in, nil, fmt.Errorf("the cluster would not come to rest: it still changes things after %d transitions", maxRounds)
-}
-
-func configID(c *model.Cluster, id string) string {
-	if r := c.Resource(id); r != nil {
-		return r.ConfigID
-	}
-	return id
-}
-
-// walk finds out when each action of a graph ends.
-type walk struct {
-	graph *transition.Graph
-	known *cib.Document
-	ends  []finish
-	seen  []bool
-}
-
-func (w *walk) end(i int) finish {
-	if w.seen[i] {
-		return w.ends[i]
-	}
-	w.seen[i] = true
-	out := finish{recorded: true}
-	for _, input := range w.graph.Synapses[i].Inputs {
-		if input.Synapse < 0 {
-			continue
-		}
-		before := w.end(input.Synapse)
-		out.after, out.recorded = max(out.after, before.after), out.recorded && before.recorded
-	}
-	took, recorded := Took(w.known, &w.graph.Synapses[i].Action)
-	w.ends[i] = finish{out.after + took, out.recorded && recorded}
-	return w.ends[i]
-}
-
-// Took is how long an operation takes: the longest success on record, else its time-out. What is no single operation of an agent takes no time.
-func Took(known *cib.Document, a *transition.Action) (d time.Duration, recorded bool) {
-	interval, _ := a.Attr("CRM_meta_interval")
-	if a.Kind != transition.ResourceOp || interval != "" && interval != "0" {
-		return 0, true
-	}
-	id, _, _ := strings.Cut(a.Resource.ID, ":")
-	longest := int64(-1)
-	for i := range known.Status.Nodes {
-		for j := range known.Status.Nodes[i].History {
-			h := &known.Status.Nodes[i].History[j]
-			if base, _, _ := strings.Cut(h.ID, ":"); base != id {
-				continue
-			}
-			for k := range h.Operations {
-				if o := &h.Operations[k]; o.Operation == a.Task && o.Status == 0 && (o.RC == 0 || o.RC == 7) {
-					longest = max(longest, int64(o.ExecTime))
-				}
-			}
-		}
-	}
-	if longest >= 0 {
-		return time.Duration(longest) * time.Millisecond, true
-	}
-	text, _ := a.Attr("CRM_meta_timeout")
-	ms, _ := strconv.ParseInt(text, 10, 64)
-	return time.Duration(ms) * time.Millisecond, false
-}
-
-// Play plays a scenario on a cluster that is at rest (Settle). The history in known says how long operations have taken.
+// Play plays a scenario on a cluster that is at rest (forecast.Settle). The history in known says how long operations have taken.
 func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 	before, err := places(in)
 	if err != nil {
@@ -200,11 +89,15 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 		return nil, fmt.Errorf("%s", strings.Join(problems, "; "))
 	}
 	next.Document, next.Quorate = doc, !s.NoQuorum
-	next, ends, err := settle(next, known)
+	f, err := forecast.Of(next, known)
 	if err != nil {
 		return nil, err
 	}
-	after, err := places(next)
+	outages := map[[2]string]*forecast.Outage{} // by service and node
+	for i := range f.Outages {
+		outages[[2]string{f.Outages[i].Service, f.Outages[i].Node}] = &f.Outages[i]
+	}
+	after, err := places(f.After)
 	if err != nil {
 		return nil, err
 	}
@@ -216,7 +109,6 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 		if v.After == nil {
 			v.After = []string{}
 		}
-		end, moved := ends[id]
 		// What was promoted is away until it is promoted again.
 		needed := slices.DeleteFunc(slices.Clone(v.Before), func(place string) bool { return !promoted(place) })
 		if len(needed) == 0 {
@@ -228,14 +120,30 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 		case len(v.After) == 0, promoted(needed[0]) && !slices.ContainsFunc(v.After, promoted):
 			v.Milliseconds = -1
 			out.Gone = append(out.Gone, id)
-		case slices.ContainsFunc(needed, func(place string) bool { return slices.Contains(v.After, place) }):
-			v.Recorded = true
-		case moved:
-			v.Milliseconds, v.Recorded = (s.Before + end.after).Milliseconds(), end.recorded
+		default:
+			down := downtime(needed, s, f.Up[id], func(node string) *forecast.Outage { return outages[[2]string{id, node}] })
+			v.Milliseconds, v.Worst, v.Recorded = down.Expected().Milliseconds(), down.Worst.Milliseconds(), !down.Guessed
 		}
 		out.Services = append(out.Services, v)
 	}
 	return out, nil
+}
+
+// downtime is how long a service that comes back is provided in none of the places that it had. up is when its last start
+// or promotion ends, and outage tells what becomes of it on a node that is left.
+func downtime(places []string, s Scenario, up forecast.Span, outage func(node string) *forecast.Outage) (down forecast.Span) {
+	for _, place := range places {
+		node := strings.TrimSuffix(place, promotedMark)
+		switch o := outage(node); {
+		case slices.Contains(s.Lost, node):
+			down = forecast.Longer(down, forecast.Span{Usual: s.Before + up.Usual, Worst: s.Before + up.Worst, Guessed: up.Guessed})
+		case o == nil:
+			return forecast.Span{} // it goes on there
+		default:
+			down = forecast.Longer(down, o.Span)
+		}
+	}
+	return down
 }
 
 // Places says on which nodes each service is active, with " (Promoted)" where it is that.

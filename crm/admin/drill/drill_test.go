@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy"
@@ -34,7 +35,7 @@ func TestPlay(t *testing.T) {
 	}
 	in, err := Online(policy.Input{Document: doc, Now: time.Unix(1e9, 0), Quorate: true}, []string{"alpha", "beta", "gamma"})
 	if err == nil {
-		in, err = Settle(in)
+		in, err = forecast.Settle(in)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -76,7 +77,7 @@ func TestPlay_Group(t *testing.T) {
 	}
 	in, err := Online(policy.Input{Document: doc, Now: time.Unix(1e9, 0), Quorate: true}, []string{"alpha", "beta", "gamma"})
 	if err == nil {
-		in, err = Settle(in)
+		in, err = forecast.Settle(in)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +99,7 @@ func TestSettle_UnderWay(t *testing.T) {
 	}
 	in, err := Online(policy.Input{Document: doc, Now: time.Unix(1e9, 0), Quorate: true}, []string{"alpha", "beta", "gamma"})
 	if err == nil {
-		in, err = Settle(in)
+		in, err = forecast.Settle(in)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +113,7 @@ func TestSettle_UnderWay(t *testing.T) {
 	ed.Record(n, h, cib.HistoryOp{ID: "agent_pending_start_0", Key: "agent_start_0", Operation: "start", CallID: -1, RC: 193, Status: -1, OnNode: "gamma",
 		TransitionKey: key, TransitionMagic: "-1:193;" + key, LastRCChange: 1e9 - 1})
 	in.Document = ed.Document()
-	if _, err := Settle(in); err != nil {
+	if _, err := forecast.Settle(in); err != nil {
 		t.Error(err)
 	}
 }

@@ -31,6 +31,8 @@ type Outlook struct {
 	State   *command.State
 	Local   *api.Local
 	Quorate bool
+	// Placement is nil if it was not worked out. The verdict then says nothing of other places for services.
+	Placement *Placement
 }
 
 // Read makes the Outlook of a view at a time.
@@ -69,6 +71,7 @@ func (o *Outlook) Notices() []notice {
 	out = append(out, o.claims()...)
 	out = append(out, o.failures()...)
 	out = append(out, o.Homeless()...)
+	out = append(out, o.stalls()...)
 	out = append(out, o.work()...)
 	out = append(out, o.settings()...)
 	slices.SortStableFunc(out, func(a, b notice) int {
@@ -81,7 +84,7 @@ func (o *Outlook) quorum() []notice {
 	if o.Quorate || o.Local == nil {
 		return nil
 	}
-	n := notice{Level: levelWait, What: "No quorum: this node hears too few others to decide anything with them.",
+	n := notice{Level: levelWait, Severity: api.Critical, What: "No quorum: this node hears too few others to decide anything with them.",
 		Does: "It starts nothing new until there is a majority again, so that nothing runs twice.", Do: "Wait a moment: it may pass by itself."}
 	// Where somebody can help, the text ends with what he may do.
 	waits, last, mayHelp := strings.Cut(o.Local.Waits, "; when you have seen")
@@ -89,46 +92,9 @@ func (o *Outlook) quorum() []notice {
 		n.Does += " Now: " + waits
 	}
 	if mayHelp {
-		n.Level, n.Do = levelAct, "Bring back the nodes that are away: look whether they are on and connected. Only if they do not come back: when you have seen"+last
+		n.Level, n.Do = levelAct, "Bring back the nodes that are offline: look whether they are on and connected. Only if they do not come back: when you have seen"+last
 	}
 	return []notice{n}
-}
-
-// Homeless tells of services that are meant to run and do not, where no failure or work under way says why.
-func (o *Outlook) Homeless() []notice {
-	c := o.Cluster
-	if !o.Quorate || o.State == nil || len(o.State.Pending) > 0 || slices.ContainsFunc(c.Nodes, func(n *model.Node) bool { return n.Unclean }) {
-		return nil
-	}
-	failed := map[*model.Resource]bool{}
-	for _, f := range c.FailedOps {
-		failed[f.Resource] = true
-	}
-	// missing: of a group the first member that is down counts, since the others follow it, and a clone is there if one instance is.
-	var missing func(r *model.Resource) bool
-	missing = func(r *model.Resource) bool {
-		switch {
-		case !r.Managed || r.Removed || failed[r] || model.ParseRole(r.TargetRole) == model.RoleStopped:
-			return false
-		case r.Kind == cib.Primitive:
-			return len(r.Active) == 0
-		case r.Kind == cib.Group:
-			i := slices.IndexFunc(r.Children, func(m *model.Resource) bool { return len(m.Active) == 0 })
-			return i >= 0 && missing(r.Children[i])
-		}
-		return len(r.Children) > 0 && !slices.ContainsFunc(r.Children, func(x *model.Resource) bool { return !missing(x) })
-	}
-	var ids []string
-	for _, r := range c.Resources {
-		if missing(r) {
-			ids = append(ids, r.ID)
-		}
-	}
-	if len(ids) == 0 {
-		return nil
-	}
-	return []notice{{Level: levelAct, What: admin.Some(ids) + " should run, but cannot start anywhere", Resource: ids[0],
-		Does: "It waits for a node that is allowed and has room, and for what has to run first.", Do: "See what stands in the way: crm explain " + ids[0]}}
 }
 
 // lost is what is known of how a node went; nil = nothing.
@@ -179,7 +145,7 @@ func (o *Outlook) unclean(n *model.Node) notice {
 	case !o.Quorate && (o.Local == nil || strings.Contains(o.Local.Waits, "crm cluster recover")):
 		out.Level = levelAct
 		out.Does = fmt.Sprintf("Without quorum it cannot fence %s, and what may still run there starts nowhere else%s.", n.Name, elsewhere)
-		out.Do = "Bring the nodes back that are away."
+		out.Do = "Bring the nodes back that are offline."
 	default:
 		out.Does = fmt.Sprintf("It fences %s first (switches it off or restarts it), so that nothing runs twice; then it starts elsewhere what ran there%s.", n.Name, elsewhere)
 		out.Do = "Nothing now. Should the fencing fail, it says here what to do."
@@ -375,7 +341,7 @@ func (o *Outlook) failures() (out []notice) {
 func (o *Outlook) failed(f *failure) notice {
 	id := cmp.Or(f.resource.ConfigID, f.resource.ID)
 	out := notice{Level: levelAct, Resource: f.resource.ID, What: fmt.Sprintf("%s of %s failed on %s", f.task, id, admin.Some(f.nodes)),
-		Do: fmt.Sprintf("Mend the cause, then have the cluster forget the failure: crm resource cleanup %s", id)}
+		Do: fmt.Sprintf("Fix the cause, then have the cluster forget the failure: crm resource cleanup %s", id)}
 	if f.last > 0 {
 		out.What += " at " + admin.Clock(time.Unix(f.last, 0))
 	}
@@ -420,7 +386,7 @@ func (o *Outlook) work() (out []notice) {
 			}
 		}
 		if len(doing) > 0 {
-			out = append(out, notice{Level: levelWait, What: "The cluster is at work", Does: admin.Some(doing)})
+			out = append(out, notice{Level: levelWait, What: "Operations are under way", Does: admin.Some(doing)})
 		}
 	}
 	if o.Local == nil {
@@ -452,7 +418,7 @@ func (o *Outlook) settings() (out []notice) {
 	for _, text := range LinkTroubles(o.Local) {
 		look(text, "", "")
 	}
-	if o.State != nil {
+	if o.State != nil && (o.Local == nil || !o.Local.StatusOnly) { // they quote parameters
 		for _, p := range verify.FenceHosts(o.State.Document) {
 			look(fmt.Sprintf("%s: %s", p.Where, p.Text), "", p.Hint)
 		}

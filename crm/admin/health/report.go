@@ -7,6 +7,8 @@ import (
 
 // Report is the status of a cluster for programs: what "crm status --output json" prints, and what the page shows.
 type Report struct {
+	Health    string         `json:"health"`         // the verdict
+	Down      []string       `json:"down,omitempty"` // services that should run and do not
 	Cluster   string         `json:"cluster,omitempty"`
 	Leader    string         `json:"leader,omitempty"`
 	Quorate   bool           `json:"quorate"`
@@ -26,10 +28,10 @@ type Pending struct {
 	Node, Task, Resource string
 }
 
-// Report describes the cluster under a leader, which is empty if there is none.
-func (o *Outlook) Report(leader string) *Report {
+// Report describes the cluster with its verdict. The leader is empty if there is none.
+func (o *Outlook) Report(leader string, v *api.Verdict) *Report {
 	c := o.Cluster
-	r := &Report{Leader: leader, Quorate: o.Quorate, Troubles: o.Troubles(), Notices: o.Notices(), Fencing: c.Options.FencingEnabled,
+	r := &Report{Leader: leader, Quorate: o.Quorate, Troubles: o.Troubles(), Health: v.Health, Down: v.Down, Notices: v.Notices, Fencing: c.Options.FencingEnabled,
 		Nodes: []api.Node{}, Resources: []api.Resource{}, Failures: status.ViewFailures(c)}
 	r.Running, r.Services = RunningServices(c)
 	if o.State != nil {

@@ -32,6 +32,8 @@ type Order struct {
 	Verb acl.Verb
 	// TakesNode and TakesTime say that Request.Node and Request.Until mean something to it.
 	TakesNode, TakesTime bool
+	// Weakens says that it may take protection away. Front ends for people try it on an admin.Draft first, and warn.
+	Weakens bool
 
 	run func(ctx context.Context, c admin.Cluster, r *Request) (*Result, error)
 }
@@ -39,24 +41,24 @@ type Order struct {
 // Orders lists all orders.
 var Orders = []Order{
 	{Target: Resource, Name: "start", Verb: acl.ResourceStart, run: setMeta("target-role", "Started")},
-	{Target: Resource, Name: "stop", Verb: acl.ResourceStop, run: setMeta("target-role", "Stopped")},
+	{Target: Resource, Name: "stop", Verb: acl.ResourceStop, Weakens: true, run: setMeta("target-role", "Stopped")},
 	{Target: Resource, Name: "restart", Verb: acl.ResourceStop, TakesNode: true, run: restart},
 	{Target: Resource, Name: "promote", Verb: acl.ResourceStart, run: setPromotion("Promoted", "Master")},
-	{Target: Resource, Name: "demote", Verb: acl.ResourceStop, run: setPromotion("Unpromoted", "Slave")},
+	{Target: Resource, Name: "demote", Verb: acl.ResourceStop, Weakens: true, run: setPromotion("Unpromoted", "Slave")},
 	{Target: Resource, Name: "move", Verb: acl.ResourceMove, TakesNode: true, TakesTime: true, run: move},
-	{Target: Resource, Name: "ban", Verb: acl.ResourceMove, TakesNode: true, TakesTime: true, run: ban},
+	{Target: Resource, Name: "ban", Verb: acl.ResourceMove, Weakens: true, TakesNode: true, TakesTime: true, run: ban},
 	{Target: Resource, Name: "clear", Verb: acl.ResourceMove, TakesNode: true, run: clearMoves},
 	{Target: Resource, Name: "manage", Verb: acl.ResourceManage, run: setMeta("is-managed", "true")},
-	{Target: Resource, Name: "unmanage", Verb: acl.ResourceManage, run: setMeta("is-managed", "false")},
-	{Target: Resource, Name: "maintenance", Verb: acl.ResourceManage, run: setMeta("maintenance", "true")},
+	{Target: Resource, Name: "unmanage", Verb: acl.ResourceManage, Weakens: true, run: setMeta("is-managed", "false")},
+	{Target: Resource, Name: "maintenance", Verb: acl.ResourceManage, Weakens: true, run: setMeta("maintenance", "true")},
 	{Target: Resource, Name: "ready", Verb: acl.ResourceManage, run: setMeta("maintenance", "false")},
 	{Target: Resource, Name: "cleanup", Verb: acl.HistoryForget, TakesNode: true, run: forget(true)},
 	{Target: Resource, Name: "refresh", Verb: acl.HistoryForget, TakesNode: true, run: forget(false)},
 	{Target: Resource, Name: "clearstate", Verb: acl.FenceConfirm, TakesNode: true, run: confirmStopped},
 
-	{Target: Node, Name: "standby", Verb: acl.NodeStandby, run: standby},
+	{Target: Node, Name: "standby", Verb: acl.NodeStandby, Weakens: true, run: standby},
 	{Target: Node, Name: "online", Verb: acl.NodeStandby, run: online},
-	{Target: Node, Name: "maintenance", Verb: acl.NodeMaintenance, run: setNodeAttribute("maintenance", "true")},
+	{Target: Node, Name: "maintenance", Verb: acl.NodeMaintenance, Weakens: true, run: setNodeAttribute("maintenance", "true")},
 	{Target: Node, Name: "ready", Verb: acl.NodeMaintenance, run: setNodeAttribute("maintenance", "off")},
 	{Target: Node, Name: "fence", Verb: acl.FenceRequest, run: fence},
 	{Target: Node, Name: "clearstate", Verb: acl.FenceConfirm, run: confirmDown},

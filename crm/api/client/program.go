@@ -187,3 +187,29 @@ func (c *Client) Receive(ctx context.Context, name string, f func(api.Message) e
 		})
 	})
 }
+
+// Verdict says whether everything runs that should, and whether the cluster would survive the loss of each node. With
+// stale the node answers by what it has, without asking the leader.
+func (c *Client) Verdict(ctx context.Context, stale bool) (api.Verdict, error) {
+	path := api.PathVerdict
+	if stale {
+		path += "?stale=1"
+	}
+	return ask2[api.Verdict](ctx, c, "GET", path, nil)
+}
+
+// Explain says why a resource is where it is, or with a node why it is there or not.
+func (c *Client) Explain(ctx context.Context, resource, node string) (api.Explanation, error) {
+	query := url.Values{"resource": {resource}, "node": {node}}
+	return ask2[api.Explanation](ctx, c, "GET", api.PathExplain+"?"+query.Encode(), nil)
+}
+
+// Plan says what applying a definition would do.
+func (c *Client) Plan(ctx context.Context, d api.Definition) (api.Plan, error) {
+	return ask2[api.Plan](ctx, c, "POST", api.PathPlan, d)
+}
+
+// Apply makes a definition the whole configuration.
+func (c *Client) Apply(ctx context.Context, r api.ApplyRequest) (api.ApplyReply, error) {
+	return ask2[api.ApplyReply](ctx, c, "POST", api.PathApply, r)
+}

@@ -117,7 +117,7 @@ func (b *Live) Commit(ctx context.Context, base *Snapshot, changes []cib.Change,
 	}
 	for try := 0; ; try++ {
 		_, err := b.Client.Propose(ctx, &command.Entry{Kind: command.KindConfig, Config: &command.Config{
-			Changes: changes, Based: based(now, changes), Message: opts.Message, Force: opts.Force, Secrets: secrets}})
+			Changes: changes, Based: Based(now, changes), Message: opts.Message, Force: opts.Force, Secrets: secrets}})
 		if err == nil && len(told) > 0 && b.Sealed != nil {
 			b.Sealed(told)
 		}
@@ -162,8 +162,8 @@ func (b *Live) checkLevel(ctx context.Context, base *Snapshot, changes []cib.Cha
 	return now.State.CheckLevel(e)
 }
 
-// based lists the revisions of the objects that the changes touch and refer to.
-func based(s *Snapshot, changes []cib.Change) map[string]uint64 {
+// Based lists the revisions of the objects that the changes touch and refer to.
+func Based(s *Snapshot, changes []cib.Change) map[string]uint64 {
 	out := make(map[string]uint64, len(changes))
 	for i := range changes {
 		out[changes[i].Key()] = s.State.Objects.Of(changes[i].Key())

@@ -97,6 +97,20 @@ func (b *Live) Stored(ctx context.Context, base *Snapshot, changes []cib.Change)
 	if err != nil {
 		return changes // they are sealed again, which changes nothing
 	}
+	return withStored(base, stored, changes, out, found)
+}
+
+// StoredIn is Live.Stored for who has the whole state.
+func StoredIn(ctx context.Context, st *command.State, changes []cib.Change, metadata func(context.Context, string) (*agents.Metadata, error)) []cib.Change {
+	out, found := (&Live{Metadata: metadata}).typed(ctx, st.Document, changes)
+	if len(found) == 0 {
+		return changes
+	}
+	return withStored(&Snapshot{Doc: st.Document, State: st}, st.Secrets, changes, out, found)
+}
+
+// withStored puts references in place of the values that were found in out, a copy of changes, and are stored.
+func withStored(base *Snapshot, stored []command.Secret, changes, out []cib.Change, found []openValue) []cib.Change {
 	after, err := cib.Apply(base.Doc, out)
 	if err != nil {
 		return changes

@@ -150,12 +150,16 @@ func TestAccess_EachEndpoint(t *testing.T) {
 		api.PathAccess2: "monitor reader operator fencer admin security auditor nobody", api.PathAgents2: "reader admin", api.PathMetadata2: "reader admin",
 		api.PathCertificates: "GET: admin security auditor; POST: security", api.PathRevoke: "security", api.PathAudit: "security auditor", api.PathTrace: "admin",
 		api.PathToken2: "security", api.PathRun2: "admin", api.PathAlert2: "admin", api.PathResourceDo: "operator admin", api.PathNodeOrder: "operator admin",
-		api.PathTicketOrder: "admin",
+		api.PathTicketOrder: "admin", api.PathVerdict: "monitor reader operator fencer admin security auditor",
+		api.PathExplain: "reader operator admin security auditor", api.PathPlan: "reader operator admin security auditor",
+		api.PathApply: "", // the definition below removes the resources and the roles, which no one role may
 	}
 	bodies := map[string]any{api.PathResourceDo: api.ResourceOrder{Resource: "web", Order: "stop"}, api.PathNodeOrder: api.NodeOrder{Node: "n1", Order: "standby"},
 		api.PathTicketOrder:  api.TicketOrder{Ticket: "t", Order: "grant"},
+		api.PathPlan:         api.Definition{Text: "property maintenance-mode=true", Form: "crm"},
+		api.PathApply:        api.ApplyRequest{Text: "property maintenance-mode=true", Form: "crm", Force: true},
 		api.PathCertificates: api.CertificateRequest{Name: "joe"}, api.PathRevoke: api.RevokeRequest{Of: "ann"}}
-	queries := map[string]string{api.PathMetadata2: "?agent=ocf:heartbeat:Dummy"}
+	queries := map[string]string{api.PathExplain: "?resource=web", api.PathMetadata2: "?agent=ocf:heartbeat:Dummy"}
 	for _, rt := range api.Routes {
 		roles, ok := allowed2[rt.Path]
 		if _, of, found := strings.Cut(roles, rt.Method+": "); found { // it depends on the method

@@ -86,6 +86,7 @@ type Server struct {
 	cfg    Config
 	mux    *http.ServeMux
 	view   view
+	places places
 	masked maskedState
 
 	began  time.Time

@@ -42,12 +42,12 @@ func (s *Shell) cmdSecretAdopt(c *call) error {
 		}
 		return nil
 	}
-	p, err := s.planFor(c.ctx, base, doc, "secret adopt", "")
+	p, err := s.planReturn(c.ctx, base, doc, "secret adopt")
 	if err != nil {
 		return err
 	}
 	if !o.yes && !s.opts.force && o.id != p.ID {
-		s.printPlan(p)
+		s.printf("%s", p)
 		if !s.cfg.Terminal {
 			return hint(errors.New("adopt asks before it changes anything, and nobody is there to answer"), "crm secret adopt --yes, or --plan %s", p.ID)
 		}

@@ -12,6 +12,7 @@ import (
 	"sort"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
@@ -30,7 +31,7 @@ func (s *Shell) readConfig(ctx context.Context, name string) (*cib.Document, err
 		}
 		var files []string
 		for _, e := range entries {
-			if hasExtension(e.Name(), ".toml") && !e.IsDir() {
+			if plan.HasExtension(e.Name(), ".toml") && !e.IsDir() {
 				files = append(files, filepath.Join(name, e.Name()))
 			}
 		}
@@ -62,23 +63,8 @@ func (s *Shell) readConfig(ctx context.Context, name string) (*cib.Document, err
 		}
 		return out, nil
 	}
-	doc, err := s.readFile(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	if definesNothing(doc) {
-		return nil, emptyDefinition(name)
-	}
-	return doc, nil
+	return s.readFile(ctx, name)
 }
-
-// hasExtension reports how a file is called. Other systems write it in capitals.
-func hasExtension(name, extension string) bool {
-	return strings.EqualFold(filepath.Ext(name), extension)
-}
-
-// definesNothing reports whether a document has no object.
-func definesNothing(doc *cib.Document) bool { return len(cib.Diff(&cib.Document{}, doc)) == 0 }
 
 // saysNothing reports whether a text that can be loaded holds comments and empty sections only.
 func saysNothing(text []byte) bool {
@@ -87,7 +73,7 @@ func saysNothing(text []byte) bool {
 		return len(list)+len(errs) == 0
 	}
 	doc, _, err := cibxml.ReadPart(text)
-	return err == nil && definesNothing(doc)
+	return err == nil && plan.DefinesNothing(doc)
 }
 
 // readFile reads a configuration in one file.
@@ -96,155 +82,11 @@ func (s *Shell) readFile(ctx context.Context, name string) (*cib.Document, error
 	if err != nil {
 		return nil, err
 	}
-	switch {
-	case strings.HasPrefix(strings.TrimSpace(string(data)), "<"):
-		doc, problems, err := cibxml.Read(data)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		for _, p := range problems {
-			s.warn("%s: %s", name, p.String())
-		}
-		return doc, nil
-	case hasExtension(name, ".crm"):
-		w := s.newWorkArea(ctx, &editor.Snapshot{Doc: &cib.Document{}}, &cib.Document{})
-		if err := w.apply(string(data), cibcrm.Update); err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		return w.doc, nil
+	doc, warnings, err := s.planner().Read(ctx, name, data)
+	for _, text := range warnings {
+		s.warn("%s", text)
 	}
-	doc, err := cibtoml.Read(data, s.tomlOptions(ctx))
-	if err != nil {
-		var list cibtoml.Errors
-		if errors.As(err, &list) {
-			out := &errorList{}
-			for i := range list {
-				text := placed(name, list[i])
-				if list[i].Pos.Line == 0 {
-					text = name + ": " + text
-				}
-				out.errs = append(out.errs, errors.New(text))
-			}
-			return nil, out
-		}
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	return doc, nil
-}
-
-// asWritten is wanted for a file with people's text: an object that says what the present one says in that form is no
-// change. Forms differ in what they carry: ids that nobody chose, empty sets, the order of properties.
-func (s *Shell) asWritten(ctx context.Context, now *editor.Snapshot, file *cib.Document, name string) *cib.Document {
-	if hasExtension(name, ".crm") || hasExtension(name, ".xml") || !hasExtension(name, ".toml") && file.Head.ValidateWith != "" {
-		file = keepCluster(now, file)
-	}
-	want := wanted(now, file)
-	changes := cib.Diff(now.Doc, want)
-	var present []cib.Change
-	for _, c := range changes {
-		if o, had := cib.FindObject(&now.Doc.Config, c.Kind, c.ID); had && c.Object != nil {
-			present = append(present, cib.Change{Kind: c.Kind, ID: c.ID, Object: &o})
-		}
-	}
-	part, err := cib.Apply(&cib.Document{Head: now.Doc.Head}, present)
-	if err != nil || len(present) == 0 {
-		return want
-	}
-	again := s.reread(ctx, part, name)
-	if again == nil {
-		return want
-	}
-	again = wanted(now, again)
-	changes = slices.DeleteFunc(changes, func(c cib.Change) bool {
-		if c.Object == nil || c.Place != cib.PlaceKeep || !slices.ContainsFunc(present, func(p cib.Change) bool { return p.Key() == c.Key() }) {
-			return false
-		}
-		o, ok := cib.FindObject(&again.Config, c.Kind, c.ID)
-		return ok && o.Equal(c.Object)
-	})
-	out, err := cib.Apply(cib.WithoutPositions(now.Doc), changes) // places are those of the file
-	if err != nil {
-		return want
-	}
-	return out
-}
-
-// reread writes a document in the form of a file and reads it again; nil where that cannot be done.
-func (s *Shell) reread(ctx context.Context, doc *cib.Document, name string) *cib.Document {
-	if hasExtension(name, ".crm") {
-		w := s.newWorkArea(ctx, &editor.Snapshot{Doc: &cib.Document{}}, &cib.Document{})
-		if w.apply(cibcrm.Print(&doc.Config, cibcrm.PrintOptions{}), cibcrm.Update) != nil {
-			return nil
-		}
-		return w.doc
-	}
-	if hasExtension(name, ".xml") {
-		again, _, err := cibxml.Read(cibxml.Write(doc, cibxml.Options{NoStatus: true, Plain: true}))
-		if err != nil {
-			return nil
-		}
-		return again
-	}
-	data, err := cibtoml.Write(doc, cibtoml.Options{})
-	if err != nil {
-		return nil
-	}
-	again, err := cibtoml.Read(data, cibtoml.Options{AllowPlain: true})
-	if err != nil {
-		return nil
-	}
-	return again
-}
-
-// keepCluster takes the settings of links, timings and ports from the present configuration: only TOML can say them.
-func keepCluster(now *editor.Snapshot, file *cib.Document) *cib.Document {
-	out := *file
-	out.Config.Cluster = now.Doc.Config.Cluster
-	return &out
-}
-
-// wanted returns the document that a file asks for: its configuration, with what only the cluster knows, the
-// members with their ids and links, taken from the present one where the file says nothing of it.
-func wanted(now *editor.Snapshot, file *cib.Document) *cib.Document {
-	out := cib.WithoutPositions(now.Doc)
-	config := file.Config.Clone()
-	if len(config.Cluster.Links) == 0 {
-		config.Cluster.Links = out.Config.Cluster.Links
-	}
-	for i := range out.Config.Nodes {
-		old := &out.Config.Nodes[i]
-		at := slices.IndexFunc(config.Nodes, func(n cib.Node) bool { return n.Name == old.Name })
-		if at < 0 {
-			member := now.State != nil && now.State.Member(old.Name) != nil
-			if member || len(file.Config.Nodes) == 0 {
-				config.Nodes = append(config.Nodes, old.Clone())
-			}
-			continue
-		}
-		n := &config.Nodes[at]
-		n.ID = old.ID
-		if len(n.Links) == 0 {
-			n.Links = old.Links
-		}
-		if n.Voter == "" {
-			n.Voter = old.Voter
-		}
-		n.Witness = n.Witness || old.Witness
-		if len(n.Attributes) == 0 {
-			n.Attributes = cib.CloneSets(old.Attributes)
-		}
-	}
-	// The order of nodes says nothing: it stays as it is.
-	place := func(n cib.Node) int {
-		at := slices.IndexFunc(out.Config.Nodes, func(o cib.Node) bool { return o.Name == n.Name })
-		if at < 0 {
-			return len(out.Config.Nodes)
-		}
-		return at
-	}
-	slices.SortStableFunc(config.Nodes, func(a, b cib.Node) int { return place(a) - place(b) })
-	out.Config = config
-	return out
+	return doc, explain(err)
 }
 
 func (s *Shell) cmdExport(c *call) error {
@@ -275,7 +117,7 @@ func (s *Shell) cmdExport(c *call) error {
 		return c.usage("%q is none of %s", args[0], strings.Join(forms, ", "))
 	default:
 		for _, f := range forms {
-			if hasExtension(args[0], "."+f) {
+			if plan.HasExtension(args[0], "."+f) {
 				form = f
 			}
 		}
@@ -307,7 +149,7 @@ func (s *Shell) cmdExport(c *call) error {
 				return err
 			}
 			for _, p := range problems {
-				s.warn("%s", placed("", p))
+				s.warn("%s", plan.Placed("", p))
 			}
 			doc = out
 		}
@@ -315,7 +157,7 @@ func (s *Shell) cmdExport(c *call) error {
 	case "crm":
 		text = cibcrm.Print(&snap.Doc.Config, cibcrm.PrintOptions{})
 	default:
-		data, err := cibtoml.Write(snap.Doc, s.tomlOptions(c.ctx))
+		data, err := cibtoml.Write(snap.Doc, s.catalog().TOMLOptions(c.ctx))
 		if err != nil {
 			return err
 		}
@@ -331,17 +173,6 @@ func (s *Shell) cmdExport(c *call) error {
 // removals describes the objects that a change takes away.
 func removals(now *cib.Document, changes []cib.Change) []string {
 	return slices.DeleteFunc(cib.Describe(now, changes), func(line string) bool { return !strings.HasPrefix(line, "- ") })
-}
-
-// resourcesOf counts the primitives and bundles of a configuration.
-func resourcesOf(doc *cib.Document) int {
-	n := 0
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		if r.Kind == cib.Primitive || r.Kind == cib.Bundle {
-			n++
-		}
-	})
-	return n
 }
 
 func (s *Shell) cmdImport(c *call) error {
@@ -362,7 +193,7 @@ func (s *Shell) cmdImport(c *call) error {
 	up, translated := cib.Import(doc)
 	refused := &errorList{}
 	for _, p := range append(problems, translated...) {
-		if text := placed(c.args[0], p); p.Severity == cib.Error && !s.opts.force {
+		if text := plan.Placed(c.args[0], p); p.Severity == cib.Error && !s.opts.force {
 			refused.errs = append(refused.errs, errors.New(text))
 		} else {
 			s.printf("* %s\n", text)
@@ -375,7 +206,7 @@ func (s *Shell) cmdImport(c *call) error {
 	if err != nil {
 		return err
 	}
-	want := wanted(base, keepCluster(base, up))
+	want := plan.Wanted(base, plan.KeepCluster(base, up))
 	changes := cib.Diff(base.Doc, want)
 	if len(changes) == 0 {
 		s.printf("Nothing to change.\n")
@@ -383,7 +214,7 @@ func (s *Shell) cmdImport(c *call) error {
 	}
 	bad := append(editor.Errors(base.Doc, want), verify.References(want)...)
 	for _, p := range verify.Problems(verify.Input{Before: base.Doc, After: want, Metadata: s.metadataOf(c.ctx)}) {
-		if text := placed(c.args[0], p); slices.Contains(bad, p) && !s.opts.force {
+		if text := plan.Placed(c.args[0], p); slices.Contains(bad, p) && !s.opts.force {
 			refused.errs = append(refused.errs, errors.New(text))
 		} else {
 			s.warn("%s", text)
@@ -400,7 +231,7 @@ func (s *Shell) cmdImport(c *call) error {
 	if len(gone) > 0 {
 		s.printList("Removed:", "  ", gone)
 	}
-	services := resourcesOf(base.Doc) > 0 && slices.ContainsFunc(changes, func(c cib.Change) bool { return c.Object == nil && c.Kind == cib.KindResource })
+	services := plan.CountResources(base.Doc) > 0 && slices.ContainsFunc(changes, func(c cib.Change) bool { return c.Object == nil && c.Kind == cib.KindResource })
 	switch {
 	case s.cfg.Terminal:
 		if !s.confirm(fmt.Sprintf("Change %d objects?", len(changes))) {

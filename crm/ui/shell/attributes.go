@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
@@ -67,7 +69,7 @@ func (s *Shell) attributeCommand(c *call, o *attributeOwner, args []string) erro
 	if o.scope.Node != "" {
 		level = "node"
 	}
-	err := s.changeOne(c.ctx, o.scope, fmt.Sprintf("crm %s %s %s %s %s", level, c.cmd.name, o.name, action, name), func(doc *cib.Document) error {
+	edit := func(doc *cib.Document) error {
 		before := doc.Clone()
 		list, err := o.find(doc)
 		if err != nil {
@@ -85,7 +87,11 @@ func (s *Shell) attributeCommand(c *call, o *attributeOwner, args []string) erro
 			warnings, refused = append(warnings, refused.Error()), nil
 		}
 		return refused
-	})
+	}
+	if c.cmd.name != "param" || strings.HasPrefix(name, "pcmk_") { // other parameters are the agent's alone
+		s.warnOfEdit(c.ctx, edit)
+	}
+	err := s.changeOne(c.ctx, o.scope, fmt.Sprintf("crm %s %s %s %s %s", level, c.cmd.name, o.name, action, name), edit)
 	if err != nil {
 		return err
 	}
@@ -118,9 +124,9 @@ func (s *Shell) resourceProblems(ctx context.Context, before, after *cib.Documen
 		switch {
 		case known[p.String()]:
 		case p.Severity == cib.Error:
-			errs.errs = append(errs.errs, errors.New(placed("", p)))
+			errs.errs = append(errs.errs, errors.New(plan.Placed("", p)))
 		default:
-			warnings = append(warnings, placed("", p))
+			warnings = append(warnings, plan.Placed("", p))
 		}
 	}
 	if len(errs.errs) == 0 {

@@ -185,8 +185,9 @@ func checkChange(before, after *cib.Document) error { return explain(editor.Chec
 // promptTime bounds what completion waits for.
 const promptTime = 300 * time.Millisecond
 
-// change lets edit change a copy of the document, and commits the difference.
+// change lets edit change a copy of the document, says which protection that takes away, and commits the difference.
 func (s *Shell) change(ctx context.Context, message string, edit func(doc *cib.Document) error) error {
+	s.warnOfEdit(ctx, edit)
 	return s.changeOne(ctx, client.Scope{}, message, edit)
 }
 

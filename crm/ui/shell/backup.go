@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/sealed"
 	"github.com/quorate/quorate/crm/admin/backup"
+	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
@@ -332,7 +333,7 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 	if err != nil {
 		return err
 	}
-	p, err := s.planFor(c.ctx, base, wanted(base, t.For(base.Doc)), filepath.Base(name), "")
+	p, err := s.planReturn(c.ctx, base, plan.Wanted(base, t.For(base.Doc)), filepath.Base(name))
 	if err != nil {
 		return err
 	}
@@ -343,7 +344,7 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 	if err := s.carryOut(c, p, &o.planOptions, "crm backup restore "+strings.Join(c.args, " ")); err != nil {
 		return err
 	}
-	if now, err := s.load(c.ctx); err != nil || len(p.changes) > 0 && now.State.Revision == base.State.Revision {
+	if now, err := s.load(c.ctx); err != nil || len(p.Edits) > 0 && now.State.Revision == base.State.Revision {
 		return err // a person said no
 	}
 	defer s.sayData(o, b, name)

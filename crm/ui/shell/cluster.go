@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
-	"github.com/quorate/quorate/crm/admin/security"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -33,7 +32,7 @@ func clusterLevel() *level {
 		{name: "stop", args: "[--all | NODE ...]", example: "crm cluster stop --all", help: "move everything away from this node and stop its daemon; --all stops the whole cluster, named nodes are reached by ssh", run: (*Shell).cmdStop},
 		{name: "restart", args: "[--all | NODE ...]", example: "crm cluster restart --all", help: "stop and start the daemon on this node, or on others by ssh, one after the other", run: (*Shell).cmdRestart},
 		{name: "status", json: true, help: "show this node's view: leader, quorum, members, links", run: (*Shell).cmdClusterStatus},
-		{name: "health", json: true, help: "check members, links, quorum, clocks, certificates and disk; the exit code says whether all is well", run: (*Shell).cmdHealth},
+		{name: "health", json: true, help: "check members, links, quorum, clocks, certificates and disk; the exit code says whether these are in order. It also prints the verdict on the whole cluster", run: (*Shell).cmdHealth},
 		{name: "remove", args: "NODE", example: "crm cluster remove gamma", help: "remove a node from the cluster for good", run: (*Shell).cmdRemove},
 		{name: "recover", args: "NODE ...", example: "crm cluster recover beta", help: "without quorum: go on without NODEs; they are all that crm status waits for, and you vouch that they are off", run: (*Shell).cmdRecover},
 		{name: "leave", help: "remove this node from the cluster and stop its daemon", run: (*Shell).cmdLeave},
@@ -385,7 +384,7 @@ func orNone(s string) string {
 }
 
 func (s *Shell) cmdHealth(c *call) error {
-	cl, l, err := s.local(c.ctx)
+	_, l, err := s.local(c.ctx)
 	if err != nil {
 		return err
 	}
@@ -420,32 +419,7 @@ func (s *Shell) cmdHealth(c *call) error {
 	if l.Decision != "" {
 		bad = append(bad, failf("unhealthy", "the last decision failed: %s", l.Decision))
 	}
-	if c.json {
-		v := healthView{Healthy: len(bad) == 0, Problems: []string{}, Node: l}
-		for _, err := range bad {
-			v.Problems = append(v.Problems, err.Error())
-		}
-		if err := s.printJSON(v); err != nil || v.Healthy {
-			return err
-		}
-		return coded("unhealthy", &errorList{bad}, "")
-	}
-	s.showHealth(l)
-	ctx, cancel := context.WithTimeout(c.ctx, apiTime)
-	defer cancel()
-	verdict := "All is well"
-	if st, err := cl.State(ctx, true); err == nil { // not every role may read it
-		// They leave the exit code alone: an edit of quorated.toml raises one.
-		for _, alarm := range security.Alarms(st) {
-			s.warn("alarm %s", alarm)
-			verdict = "Look into the alarms. Apart from them"
-		}
-	}
-	if len(bad) > 0 {
-		return coded("unhealthy", &errorList{bad}, "")
-	}
-	s.printf("%s: %s is quorate, peers reachable on all links: %d.\n", verdict, l.Cluster, len(l.Peers))
-	return nil
+	return s.reportHealth(c, l, bad)
 }
 
 // authorityText says where the key of the cluster's authority is.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/base/plain"
@@ -40,7 +41,7 @@ func (w *workArea) changed() bool {
 
 // newWorkArea makes a work area on a document that is, so far, the same as that of base.
 func (s *Shell) newWorkArea(ctx context.Context, base *editor.Snapshot, doc *cib.Document) *workArea {
-	w := &workArea{base: base, doc: doc, provider: func(agent string) string { return s.provider(ctx, agent) }}
+	w := &workArea{base: base, doc: doc, provider: func(agent string) string { return s.catalog().Provider(ctx, agent) }}
 	w.restart()
 	return w
 }
@@ -373,7 +374,7 @@ func (s *Shell) cmdShow(c *call) error {
 		return err
 	}
 	if len(c.args) == 1 && c.args[0] == "toml" {
-		data, err := cibtoml.Write(w.doc, s.tomlOptions(c.ctx))
+		data, err := cibtoml.Write(w.doc, s.catalog().TOMLOptions(c.ctx))
 		if err != nil {
 			return err
 		}
@@ -746,13 +747,8 @@ func (s *Shell) readText(name string) ([]byte, error) {
 	return data, nil
 }
 
-// emptyDefinition is the error about a text that defines nothing: whoever wrote it hardly meant to delete everything.
-func emptyDefinition(name string) error {
-	if name == "-" {
-		name = "the standard input"
-	}
-	return hint(fmt.Errorf("%s defines nothing: nothing was changed", name), "who wants to delete everything says so: \"crm configure erase\"")
-}
+// emptyDefinition is the error about a text that defines nothing.
+func emptyDefinition(name string) error { return explain(plan.Empty(name)) }
 
 func (s *Shell) cmdSave(c *call) error {
 	args := c.args
@@ -845,6 +841,13 @@ func (s *Shell) commit(ctx context.Context, message string, force bool) error {
 		}
 	}
 	if len(changes) > 0 {
+		s.warnOfEdit(ctx, func(doc *cib.Document) error { // the work area may lack the status
+			changed, err := cib.Apply(doc, changes)
+			if err == nil {
+				doc.Config = changed.Config
+			}
+			return err
+		})
 		err = s.store(ctx, w.base, changes, message, force)
 	}
 	var conflict *editor.ConflictError

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibtoml"
@@ -39,7 +40,7 @@ func TestCorpus_ExportIsNoChange(t *testing.T) {
 			t.Errorf("%s: %v", filepath.Base(file), err)
 			continue
 		}
-		if got := cib.Describe(doc, cib.Diff(doc, new(Shell).asWritten(t.Context(), &editor.Snapshot{Doc: doc}, back, "x.toml"))); len(got) > 0 {
+		if got := cib.Describe(doc, cib.Diff(doc, new(plan.Planner).AsWritten(t.Context(), &editor.Snapshot{Doc: doc}, back, "x.toml"))); len(got) > 0 {
 			t.Errorf("%s: plan of its export: %q", filepath.Base(file), got)
 		}
 	}

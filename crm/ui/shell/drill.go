@@ -6,8 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/drill"
 	"github.com/quorate/quorate/crm/admin/failover"
+	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -41,7 +43,7 @@ func settled(in policy.Input) (policy.Input, error) {
 		return in, explain(&client.Error{Reply: api.Error{Code: api.CodeNoQuorum, Message: "there is no quorum now, so nothing can be said of further losses",
 			Hint: `look at "crm cluster status": are enough nodes up and connected?`}})
 	}
-	return drill.Settle(in)
+	return forecast.Settle(in)
 }
 
 func (s *Shell) cmdDrill(c *call) error {
@@ -113,7 +115,7 @@ func (s *Shell) cmdDrill(c *call) error {
 func play(rest, in policy.Input, snap *editor.Snapshot, sc drill.Scenario) (*drill.Result, error) {
 	if snap.State != nil {
 		for _, node := range sc.Lost {
-			before, err := failover.UntilRecovery(snap.State, node, leaderOf(snap), in.Now)
+			before, err := failover.UntilRecovery(snap.State, node, admin.Foreseen(snap).Leader, in.Now)
 			if err != nil {
 				return nil, err
 			}
@@ -150,16 +152,16 @@ func printDrill(s *Shell, r *drill.Result) {
 		s.printf("No service runs before.\n")
 		return
 	}
-	rows := [][]string{{"SERVICE", "BEFORE", "AFTER", "AWAY"}}
+	rows := [][]string{{"SERVICE", "BEFORE", "AFTER", "DOWNTIME"}}
 	for _, v := range r.Services {
 		away := "-"
 		switch {
 		case v.Milliseconds < 0:
 			away = "DOES NOT COME BACK"
-		case v.Milliseconds > 0:
-			away = fmt.Sprintf("at most %v", (time.Duration(v.Milliseconds) * time.Millisecond).Round(100*time.Millisecond))
-			if !v.Recorded {
-				away += ", by time-outs"
+		case v.Worst > 0:
+			away = fmt.Sprintf("at most %v", milliseconds(v.Worst).Round(100*time.Millisecond))
+			if v.Recorded {
+				away += fmt.Sprintf(" (%v with operations as recorded)", milliseconds(v.Milliseconds).Round(100*time.Millisecond))
 			}
 		}
 		rows = append(rows, []string{v.Resource, strings.Join(v.Before, ", "), orNone(strings.Join(v.After, ", ")), away})

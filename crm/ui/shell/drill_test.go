@@ -28,7 +28,7 @@ func TestDrill(t *testing.T) {
 		code int
 		want []string
 	}{
-		{"drill node alpha", 0, []string{"Lost: alpha", "web      alpha", "by time-outs"}},
+		{"drill node alpha", 0, []string{"Lost: alpha", "web      alpha", "at most"}},
 		{"drill site site=north", 0, []string{"Lost with site=north: alpha"}},
 		{"drill", 0, []string{"Lost: beta", "Quorum is lost", "DOES NOT COME BACK"}},
 		{"drill quorum", 1, []string{"not all services come back: web", "no-quorum-policy"}},

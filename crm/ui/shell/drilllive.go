@@ -489,7 +489,7 @@ func (d *liveDrill) print(expected *drill.Result) {
 		s.printf("; links back after %s", seconds(r.Ended.Sub(r.Begins).Milliseconds()))
 	}
 	s.printf("; at rest after %s.\n\n", seconds(r.Rested))
-	rows := [][]string{{"SERVICE", "BEFORE", "AFTER", "AWAY", "EXPECTED"}}
+	rows := [][]string{{"SERVICE", "BEFORE", "AFTER", "DOWNTIME", "EXPECTED"}}
 	for i, v := range r.Services {
 		text := func(ms int64, most string) string {
 			switch {
@@ -500,7 +500,7 @@ func (d *liveDrill) print(expected *drill.Result) {
 			}
 			return most + seconds(ms)
 		}
-		rows = append(rows, []string{v.Resource, strings.Join(v.Before, ", "), orNone(strings.Join(v.After, ", ")), text(v.Milliseconds, ""), text(expected.Services[i].Milliseconds, "at most ")})
+		rows = append(rows, []string{v.Resource, strings.Join(v.Before, ", "), orNone(strings.Join(v.After, ", ")), text(v.Milliseconds, ""), text(cmp.Or(expected.Services[i].Worst, expected.Services[i].Milliseconds), "at most ")})
 	}
 	if len(r.Services) > 0 {
 		s.table(rows)

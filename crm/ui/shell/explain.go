@@ -10,18 +10,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/why"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
-	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy"
-	reasons "github.com/quorate/quorate/crm/policy/explain"
-	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/rule/iso8601"
-	"github.com/quorate/quorate/crm/store/command"
 )
 
 // question is what crm explain was asked.
@@ -102,85 +98,26 @@ func (s *Shell) cmdExplain(c *call) error {
 	if err != nil {
 		return err
 	}
-	in.Trace = model.Trace{Reasons: true}
-	original := in.Document
-	for _, change := range q.changes {
-		if in, err = reasons.WhatIf(in, change); err != nil {
-			return orCode("bad-value", err)
-		}
+	var local *api.Local
+	if b, live := s.connect().(*editor.Live); live {
+		local, _ = b.Client.Local(c.ctx) // without it the answer lacks only what waits
 	}
-	d, err := policy.Decide(in)
+	answer, err := why.Ask(in, local, why.Question{Resource: q.resource, Node: q.node, If: q.changes, Past: past != nil})
 	if err != nil {
 		return err
 	}
 	if past != nil && q.output == "text" {
-		s.describePast(past, d, len(q.changes) > 0)
+		s.describePast(past, answer.Decision, len(q.changes) > 0)
 	}
-	if q.resource == "" {
-		s.printSummary(d)
-		return nil
-	}
-	answers, err := reasons.Explain(d.Cluster, q.resource, q.node)
-	if err != nil {
-		if _, missing := admin.FindResource(original, q.resource); missing != nil {
-			return missing
-		}
-		return orCode("not-found", err)
-	}
-	if q.output == "json" {
-		return s.printJSON(answers)
-	}
-	for i := range answers {
-		s.printExplained(&answers[i], q.scores)
-	}
-	if q.at == "" && len(q.changes) == 0 {
-		s.printFailures(d.Cluster, answers)
-		s.printWaiting(c.ctx, q.resource)
+	switch {
+	case q.resource == "":
+		s.printSummary(answer.Decision)
+	case q.output == "json":
+		return s.printJSON(answer.Instances)
+	default:
+		s.printf("%s\n", strings.Join(answer.Lines(q.scores), "\n"))
 	}
 	return nil
-}
-
-// shownOutput is how many lines of what a failed agent wrote an answer has. The last ones say why.
-const shownOutput = 5
-
-// printFailures says since when operations of the resources have failed, and why: what the agent wrote, if it gave no reason.
-func (s *Shell) printFailures(c *model.Cluster, answers []reasons.Instance) {
-	for i := range c.FailedOps {
-		f := &c.FailedOps[i]
-		if f.Resource == nil || !slices.ContainsFunc(answers, func(a reasons.Instance) bool { return a.Resource == f.Resource.ID }) {
-			continue
-		}
-		why := agents.Result{Status: agents.Status(f.Op.Status), RC: agents.ExitCode(f.Op.RC), Reason: f.Op.ExitReason}.Describe()
-		when := ""
-		if f.Op.LastRCChange > 0 {
-			when = " at " + admin.Clock(time.Unix(f.Op.LastRCChange, 0))
-		}
-		s.printf("The %s of %s on %s failed%s: %s\n", f.Op.Operation, f.Resource.ID, f.Node.Name, when, why)
-		if f.Op.ExitReason != "" || f.Op.Output == "" {
-			continue
-		}
-		lines := strings.Split(strings.TrimSpace(f.Op.Output), "\n")
-		for _, line := range lines[max(0, len(lines)-shownOutput):] {
-			s.printf("  | %s\n", line)
-		}
-	}
-}
-
-// printWaiting says what the cluster wants of a resource and does not begin yet.
-func (s *Shell) printWaiting(ctx context.Context, resource string) {
-	if _, live := s.connect().(*editor.Live); !live {
-		return
-	}
-	_, l, err := s.local(ctx)
-	if err != nil {
-		return // the answer itself was given
-	}
-	for i := range l.Deferred {
-		d := &l.Deferred[i]
-		if id, _, _ := strings.Cut(d.Resource, ":"); id == resource || d.Resource == resource || d.Operation == "" {
-			s.printf("Not begun yet: %s.\n", editor.DescribeDeferral(d))
-		}
-	}
 }
 
 func (s *Shell) printJSON(v any) error {
@@ -211,13 +148,7 @@ func (s *Shell) present(ctx context.Context) (policy.Input, error) {
 	if err != nil {
 		return in, err
 	}
-	in.Document = snap.Doc
-	if snap.State != nil {
-		in.Document = command.PolicyDocument(snap.State, leaderOf(snap))
-	} else {
-		in.Quorate = snap.Doc.Head.HaveQuorum == "" || cib.IsTrue(snap.Doc.Head.HaveQuorum)
-	}
-	return in, nil
+	return admin.Foreseen(snap).Input(in.Now), nil
 }
 
 // past is what the decision meant by at was made from.
@@ -326,33 +257,6 @@ func (s *Shell) printSummary(d *policy.Decision) {
 	}
 	for _, l := range lines {
 		s.printf("  * %s\n", l)
-	}
-}
-
-func (s *Shell) printExplained(in *reasons.Instance, scores bool) {
-	wanted := "wanted nowhere"
-	if in.Wanted != "" {
-		wanted = "wanted on " + in.Wanted + " as " + in.Role
-	}
-	s.printf("%s: now on %s, %s\n", in.Resource, orNone(strings.Join(in.Active, ", ")), wanted)
-	for _, line := range in.Why {
-		s.printf("  %s\n", line)
-	}
-	for _, a := range in.Actions {
-		s.printf("  To do: %s\n", a)
-	}
-	for _, a := range in.Blocked {
-		s.printf("  Cannot be done now: %s\n", a)
-	}
-	if !scores {
-		return
-	}
-	for _, n := range in.Scores {
-		var parts []string
-		for _, p := range n.Contributions {
-			parts = append(parts, p.Words())
-		}
-		s.printf("  %-12s %10s  = %s\n", n.Node, reasons.Number(n.Score), orNone(strings.Join(parts, "; ")))
 	}
 }
 

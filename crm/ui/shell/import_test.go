@@ -121,7 +121,8 @@ END
 	if strings.Contains(got, "cib-bootstrap-options") {
 		t.Errorf("the older name of an option counts as a change:\n%s", got)
 	}
-	o.must("apply", "--yes", file)
+	o.refusedOffline("has no parameter", "apply", "--yes", file)
+	o.must("-F", "apply", file)
 	if got := o.must("plan", file); got != "Nothing to change.\n" {
 		t.Errorf("plan of what was applied:\n%s", got)
 	}

@@ -136,7 +136,7 @@ func TestLive(t *testing.T) {
 		{"site ticket show tA", "tA granted=yes"},
 		{"site ticket delete tA", ""},
 		{"cluster status", "Leader:   n1"},
-		{"cluster health", "All is well"},
+		{"cluster health", "Critical: test is quorate"},
 		{"cluster name", "test"},
 		{"cluster upgrade", "is at feature level 4, as are all its nodes"},
 		{"cluster upgrade plan", "quorum would be lost"},

@@ -12,9 +12,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/editor"
-	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibtoml"
 	"github.com/quorate/quorate/crm/verify"
 )
 
@@ -31,49 +30,17 @@ func (s *Shell) ocfRoot() string {
 	return ocfRoot
 }
 
-// metadata returns what an agent (CLASS:[PROVIDER:]TYPE) says of itself. A running daemon is asked; on a file
-// the agents of this machine are.
-func (s *Shell) metadata(ctx context.Context, name string) (*agents.Metadata, error) {
+// catalog has the agents. A running daemon is asked; on a file the agents of this machine are.
+func (s *Shell) catalog() *admin.Agents {
 	if s.agents == nil {
-		s.agents = make(map[string]metadataResult)
+		s.agents = &admin.Agents{Text: s.metadataText, List: s.listAgents}
 	}
-	if r, ok := s.agents[name]; ok {
-		return r.meta, r.err
-	}
-	meta, err := s.fetchMetadata(ctx, name)
-	if errors.Is(err, verify.ErrNoAgent) {
-		err = &verify.NoAgentError{Near: s.nearestAgent(ctx, name)}
-	}
-	s.agents[name] = metadataResult{meta, err}
-	return meta, err
+	return s.agents
 }
 
-type metadataResult struct {
-	meta *agents.Metadata
-	err  error
-}
-
-func (s *Shell) fetchMetadata(ctx context.Context, name string) (*agents.Metadata, error) {
-	text, err := s.metadataText(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	return agents.ParseMetadata(text)
-}
-
-// tomlOptions make parameters that agents' metadata marks private secrets, besides those whose names say so.
-func (s *Shell) tomlOptions(ctx context.Context) cibtoml.Options {
-	return cibtoml.Options{Secret: func(r *cib.Resource, parameter string) bool {
-		if cib.SecretName(parameter) {
-			return true
-		}
-		agent := verify.AgentName(r)
-		if agent == "" {
-			return false
-		}
-		meta, err := s.metadata(ctx, agent)
-		return err == nil && verify.Private(meta, parameter)
-	}}
+// metadata returns what an agent (CLASS:[PROVIDER:]TYPE) says of itself.
+func (s *Shell) metadata(ctx context.Context, name string) (*agents.Metadata, error) {
+	return s.catalog().Metadata(ctx, name)
 }
 
 // metadataText returns the metadata of an agent as XML.
@@ -83,15 +50,7 @@ func (s *Shell) metadataText(ctx context.Context, name string) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %v", verify.ErrNoAgent, err)
 	}
 	if b, ok := s.source().(*editor.Live); ok {
-		text, err := b.Client.Metadata(ctx, name)
-		if err == nil {
-			return text, nil
-		}
-		// The daemon may not be able to ask the agent; or there is none, while there are others of its class.
-		if list, e := s.listAgents(ctx, ref.Class); e == nil && len(list) > 0 && !slices.Contains(list, name) {
-			return nil, verify.ErrNoAgent
-		}
-		return nil, fmt.Errorf("%w: %v", verify.ErrNoMetadata, err)
+		return admin.AgentsOf(b.Client).Text(ctx, name)
 	}
 	var file string
 	switch ref.Class {
@@ -126,41 +85,10 @@ func (s *Shell) metadataText(ctx context.Context, name string) ([]byte, error) {
 func (s *Shell) noAgent(ctx context.Context, name string) error {
 	class, _, _ := strings.Cut(name, ":")
 	text := "there is no agent " + name + ";"
-	if near := s.nearestAgent(ctx, name); near != "" {
+	if near := s.catalog().Nearest(ctx, name); near != "" {
 		text += fmt.Sprintf(" did you mean %q?", near)
 	}
 	return notFound("%s \"crm ra list %s\" lists those of this node", text, class)
-}
-
-// nearestAgent returns the agent of that type of another provider or class, such as a fence agent that was named without one, else the one whose type
-// is most like that of name, of the same provider if there is one; "" = none.
-func (s *Shell) nearestAgent(ctx context.Context, name string) string {
-	class, _, _ := strings.Cut(name, ":")
-	list, err := s.listAgents(ctx, class)
-	if err != nil {
-		return ""
-	}
-	end := strings.LastIndex(name, ":") + 1
-	for _, other := range []string{class, agents.ClassFence, agents.ClassSystemd, agents.ClassLSB} {
-		all, _ := s.listAgents(ctx, other)
-		if at := slices.IndexFunc(all, func(a string) bool { return strings.HasSuffix(a, ":"+name[end:]) }); at >= 0 {
-			return all[at]
-		}
-	}
-	for _, prefix := range []string{name[:end], class + ":"} {
-		var types []string
-		full := make(map[string]string)
-		for _, a := range list {
-			if strings.HasPrefix(a, prefix) {
-				t := a[strings.LastIndex(a, ":")+1:]
-				types, full[t] = append(types, t), a
-			}
-		}
-		if near := cib.Nearest(name[end:], types); near != "" {
-			return full[near]
-		}
-	}
-	return ""
 }
 
 // presence looks for a file in a folder, or one of others: agents of these classes do not describe themselves.
@@ -231,36 +159,6 @@ func (s *Shell) listAgents(ctx context.Context, class string) ([]string, error) 
 	}
 	sort.Strings(out)
 	return out, nil
-}
-
-// pacemakersOwn are the agents that only Pacemaker's package has. A configuration may be written where it is not installed.
-var pacemakersOwn = []string{"HealthCPU", "HealthIOWait", "HealthSMART", "attribute", "controld", "ifspeed", "o2cb", "ping", "remote"}
-
-// provider returns the provider that has an OCF agent: heartbeat before pacemaker before others, as in the field's shell.
-// What is installed nowhere is taken for heartbeat's, unless its name says otherwise.
-func (s *Shell) provider(ctx context.Context, agent string) string {
-	if s.providers == nil {
-		list, _ := s.listAgents(ctx, "ocf") // without one, the check of the agent says what is wrong
-		s.providers = make(map[string][]string)
-		for _, a := range list {
-			if p := strings.Split(a, ":"); len(p) == 3 {
-				s.providers[p[2]] = append(s.providers[p[2]], p[1])
-			}
-		}
-	}
-	has := s.providers[agent]
-	for _, p := range []string{"heartbeat", "pacemaker"} {
-		if slices.Contains(has, p) {
-			return p
-		}
-	}
-	switch {
-	case len(has) > 0:
-		return slices.Min(has)
-	case slices.Contains(pacemakersOwn, agent):
-		return "pacemaker"
-	}
-	return "heartbeat"
 }
 
 func subdirectories(dir string) []string {

@@ -102,7 +102,7 @@ func (s *Shell) cmdNodeAttribute(c *call) error {
 		return err
 	}
 	if c.args[1] == "set" && len(c.args) == 4 {
-		return s.changeOne(c.ctx, client.Scope{Node: c.args[0]}, "crm node attribute "+c.args[0], func(doc *cib.Document) error {
+		return s.change(c.ctx, "crm node attribute "+c.args[0], func(doc *cib.Document) error {
 			n, err := admin.FindNode(doc, c.args[0])
 			if err == nil {
 				cib.SetValue(&doc.Config, &n.Attributes, "nodes-"+n.ID, c.args[2], c.args[3])

@@ -22,6 +22,12 @@ func (s *Shell) give(c *call, r ops.Request) (*ops.Result, error) {
 		typed = append(typed[:3], r.Names...) // without a name the command means this node
 	}
 	r.Message = cmp.Or(s.opts.message, strings.Join(typed, " "))
+	if order, err := ops.Find(r.Target, r.Order); err == nil && order.Weakens {
+		s.warnOfWeakening(c.ctx, func(draft admin.Cluster) error {
+			_, err := ops.Do(c.ctx, draft, r)
+			return err
+		})
+	}
 	done, err := ops.Do(c.ctx, s.cluster(), r)
 	if errors.Is(err, admin.ErrNeedsCluster) {
 		_, err = s.live() // it knows of shadows

@@ -50,6 +50,7 @@ type (
 		Healthy  bool       `json:"healthy"`
 		Problems []string   `json:"problems"`
 		Node     *api.Local `json:"node"`
+		*api.Verdict
 	}
 	placeView struct {
 		Resource string   `json:"resource"`

@@ -8,9 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -54,12 +53,12 @@ func TestPlan(t *testing.T) {
 	site := write(t, "site.toml", siteTOML)
 	saved := filepath.Join(t.TempDir(), "site-plan.json")
 	got := c.must("plan", site, "-o", saved)
-	for _, want := range []string{"+ primitive web", "* Start      web ", "Mind:\n  ! cluster properties: fencing is off", "Mind, as before:\n", "Plan "} {
+	for _, want := range []string{"+ primitive web", "* Start      web ", "Warnings:\n  ! cluster properties: fencing is off", "Warnings, as before:\n", "Plan "} {
 		if !strings.Contains(got, want) {
 			t.Errorf("plan: %q is missing in\n%s", want, got)
 		}
 	}
-	var p plan
+	var p plan.Plan
 	data, _ := os.ReadFile(saved)
 	if err := json.Unmarshal(data, &p); err != nil || !strings.Contains(got, "Plan "+p.ID) || p.Source != "site.toml" {
 		t.Fatalf("saved plan: %v, %+v", err, p)
@@ -148,30 +147,6 @@ func TestPlan_Risks(t *testing.T) {
 		if got := c.must("plan", write(t, "s.crm", test.file)); !strings.Contains(got, test.want) {
 			t.Errorf("%s: %q is missing in\n%s", test.file, test.want, got)
 		}
-	}
-}
-
-func TestOperationTime(t *testing.T) {
-	t.Parallel()
-	doc := new(Shell).newWorkArea(t.Context(), &editor.Snapshot{Doc: &cib.Document{}}, &cib.Document{})
-	if err := doc.apply("rsc_template t ocf:a:b op start timeout=11s\nprimitive own @t op stop timeout=5s\nprimitive none ocf:a:b\n", cibcrm.Create); err != nil {
-		t.Fatal(err)
-	}
-	status := &cib.Document{Status: cib.Status{Nodes: []cib.NodeState{{Name: "n1", History: []cib.ResourceHistory{{ID: "none", Operations: []cib.HistoryOp{
-		{Operation: "start", RC: 0, ExecTime: 1500}, {Operation: "stop", RC: 1, ExecTime: 9000}}}}}}}}
-	for _, test := range []struct {
-		id, task, want string
-		recorded       bool
-	}{
-		{"own", "stop", "5s", false}, {"own", "start", "11s", false}, {"none", "start", "1.5s", true}, {"none:2", "start", "1.5s", true}, {"none", "stop", "20s", false},
-	} {
-		if d, recorded := operationTime(status, doc.doc, test.id, test.task); d.String() != test.want || recorded != test.recorded {
-			t.Errorf("%s %s = %v, %v; want %s, %v", test.id, test.task, d, recorded, test.want, test.recorded)
-		}
-	}
-	doc.apply("op_defaults timeout=33s\n", cibcrm.Create)
-	if d := operationTimeout(doc.doc, "none", "stop"); d.String() != "33s" {
-		t.Errorf("with op_defaults: %v", d)
 	}
 }
 

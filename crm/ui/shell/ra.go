@@ -85,7 +85,7 @@ func (s *Shell) fullAgent(ctx context.Context, name string) (string, error) {
 		return "", err
 	}
 	if cibcrm.Bare(name) {
-		provider = s.provider(ctx, typ)
+		provider = s.catalog().Provider(ctx, typ)
 	}
 	if provider != "" {
 		return class + ":" + provider + ":" + typ, nil

@@ -42,7 +42,7 @@ func (s *Shell) cmdRaTest(c *call) error {
 	}
 	file := s.agentFile(ref)
 	if file == "" {
-		if s.nearestAgent(c.ctx, name) == name {
+		if s.catalog().Nearest(c.ctx, name) == name {
 			return notFound("the node has %s, but this machine has it neither in %s nor in agent-dirs of %s", name, filepath.Join(s.ocfRoot(), "resource.d"), filepath.Join(s.folder("etc"), "quorated.toml"))
 		}
 		return s.noAgent(c.ctx, name)

@@ -38,8 +38,8 @@ func resourceLevel() *level {
 		{name: "clearstate", args: "RESOURCE NODE", example: "crm resource clearstate db gamma", help: "confirm that a resource does not run on a node that cannot tell", run: (*Shell).cmdResourceClearstate},
 		{name: "refresh", args: "[RESOURCE] [NODE] [force]", example: "crm resource refresh web", help: "forget the whole history and look at the resource again", run: (*Shell).cmdCleanup},
 		{name: "failcount", args: "RESOURCE show|set|delete NODE [VALUE]", example: "crm resource failcount web show alpha", help: "fail counts", run: (*Shell).cmdFailcount},
-		{name: "manage", args: "RESOURCE", example: "crm resource manage web", help: "let the cluster start and stop a resource again", run: (*Shell).cmdManage},
-		{name: "unmanage", args: "RESOURCE", example: "crm resource unmanage web", help: "leave a resource as it is; it is still watched", run: (*Shell).cmdManage},
+		{name: "manage", args: "RESOURCE", example: "crm resource manage web", help: "let the cluster start and stop a resource again", run: (*Shell).cmdResourceOrder},
+		{name: "unmanage", args: "RESOURCE", example: "crm resource unmanage web", help: "leave a resource as it is; it is still watched", run: (*Shell).cmdResourceOrder},
 		{name: "maintenance", args: "RESOURCE [on|off|true|false]", example: "crm resource maintenance web on", help: "leave a resource as it is, unwatched", run: (*Shell).cmdResourceMaintenance},
 		{name: "constraints", args: "RESOURCE", example: "crm resource constraints web", help: "list the constraints that touch a resource", run: (*Shell).cmdConstraints},
 		{name: "operations", args: "[RESOURCE] [NODE]", example: "crm resource operations web alpha", help: "list recorded operations", run: (*Shell).cmdOperations},
@@ -270,7 +270,8 @@ func (s *Shell) cmdFailcount(c *call) error {
 	return c.usage("%q is none of show, set, delete", action)
 }
 
-func (s *Shell) cmdManage(c *call) error {
+// cmdResourceOrder gives the order of the command's name to one resource, or to those with a tag.
+func (s *Shell) cmdResourceOrder(c *call) error {
 	if err := c.want(1, 1); err != nil {
 		return err
 	}

@@ -108,7 +108,7 @@ func (s *Shell) cmdDiffRevisions(c *call) error {
 		if err != nil {
 			return err
 		}
-		from, to = base.Doc, s.asWritten(c.ctx, base, file, c.args[0])
+		from, to = base.Doc, s.planner().AsWritten(c.ctx, base, file, c.args[0])
 	default:
 		if from, err = s.revision(c.ctx, c, c.args[0]); err != nil {
 			return err
@@ -160,7 +160,7 @@ func (s *Shell) cmdRollback(c *call) error {
 	if err != nil {
 		return err
 	}
-	p, err := s.planFor(c.ctx, base, s.restored(base, old), "to revision "+o.rest[0], "")
+	p, err := s.planReturn(c.ctx, base, s.restored(base, old), "to revision "+o.rest[0])
 	if err != nil {
 		return err
 	}

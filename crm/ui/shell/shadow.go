@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
@@ -486,7 +487,7 @@ func (s *Shell) cmdShadowImport(c *call) error {
 	if err := s.makeShadow(name, base.Doc, true); err != nil {
 		return err
 	}
-	whole := wanted(base, keepCluster(base, doc))
+	whole := plan.Wanted(base, plan.KeepCluster(base, doc))
 	whole.Status, whole.Head = doc.Status, doc.Head
 	if err := os.WriteFile(file, cibxml.Write(whole, cibxml.Options{}), 0o600); err != nil {
 		return err

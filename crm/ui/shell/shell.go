@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/client"
 	remoteclient "github.com/quorate/quorate/crm/api/client/remote"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -70,8 +71,7 @@ type Shell struct {
 	comments    []string // lines before the present one: they stick to the object that it defines
 	done        bool     // quit was typed
 	editor      *lineEditor
-	agents      map[string]metadataResult
-	providers   map[string][]string // of OCF agents, by type; nil = not asked yet
+	agents      *admin.Agents // nil = not asked yet
 }
 
 // options are the switches before the command.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/health"
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
@@ -216,19 +217,23 @@ func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
 	if snap.State != nil {
 		status.FeatureSets(cluster)
 	}
-	if r.top {
-		s.printTop(look, leader, r.width)
+	if r.output == "xml" {
+		s.statusXML(cluster, snap, r)
 		return nil
 	}
+	verdict, err := health.Ask(ctx, s.cluster(), v)
+	if err != nil {
+		return explain(err)
+	}
 	switch {
+	case r.top:
+		s.printTop(look, verdict, leader, r.width)
 	case r.output == "json":
-		return s.printJSON(look.Report(leader))
-	case r.output == "xml":
-		s.statusXML(cluster, snap, r)
+		return s.printJSON(look.Report(leader, verdict))
 	case r.simple:
-		return s.statusSimple(cluster, quorate, health.LinkTroubles(local))
+		return s.statusSimple(cluster, quorate, health.LinkTroubles(local), verdict)
 	default:
-		s.statusText(cluster, snap, leader, quorate, look.Troubles(), r)
+		s.statusText(cluster, snap, leader, quorate, look.Troubles(), verdict, r)
 	}
 	return nil
 }
@@ -250,7 +255,7 @@ func (s *Shell) statusXML(cluster *model.Cluster, snap *editor.Snapshot, r *stat
 }
 
 // statusSimple prints one line for a monitoring system, and fails where something needs a look.
-func (s *Shell) statusSimple(c *model.Cluster, quorate bool, links []string) error {
+func (s *Shell) statusSimple(c *model.Cluster, quorate bool, links []string, v *api.Verdict) error {
 	online := 0
 	var bad []string
 	for _, n := range c.Nodes {
@@ -267,6 +272,12 @@ func (s *Shell) statusSimple(c *model.Cluster, quorate bool, links []string) err
 		bad = append([]string{"no quorum"}, bad...)
 	}
 	bad = append(bad, links...)
+	if len(v.Down) > 0 {
+		bad = append(bad, "not running: "+admin.Some(v.Down))
+	}
+	if urgent := health.NeedsPerson(v); len(bad) == 0 && len(urgent) > 0 {
+		bad = append(bad, strings.Join(strings.Fields(urgent[0].What), " "))
+	}
 	if len(bad) > 0 {
 		return failf("unhealthy", "CLUSTER WARN: %s", strings.Join(bad, ", "))
 	}
@@ -275,7 +286,7 @@ func (s *Shell) statusSimple(c *model.Cluster, quorate bool, links []string) err
 	return nil
 }
 
-func (s *Shell) statusText(cluster *model.Cluster, snap *editor.Snapshot, leader string, quorate bool, troubles []string, r *statusRequest) {
+func (s *Shell) statusText(cluster *model.Cluster, snap *editor.Snapshot, leader string, quorate bool, troubles []string, v *api.Verdict, r *statusRequest) {
 	s.printf("Cluster Summary:\n")
 	name := cluster.Options.Properties["cluster-name"]
 	if snap.State != nil {
@@ -283,6 +294,9 @@ func (s *Shell) statusText(cluster *model.Cluster, snap *editor.Snapshot, leader
 	}
 	if name != "" {
 		s.printf("  * Cluster: %s\n", name)
+	}
+	if snap.State != nil {
+		s.printf("  * Health: %s\n", health.Word(v.Health))
 	}
 	q := "partition with quorum"
 	if !quorate {
@@ -321,6 +335,11 @@ func (s *Shell) statusText(cluster *model.Cluster, snap *editor.Snapshot, leader
 	}
 	if cluster.Options.Maintenance {
 		s.printf("\n              *** Resource management is DISABLED ***\n  The cluster will not attempt to start, stop or recover services\n")
+	}
+	notices := slices.DeleteFunc(slices.Clone(v.Notices), func(n api.Notice) bool { return slices.Contains(troubles, n.What) })
+	if snap.State != nil && len(notices) > 0 {
+		s.printf("\nNotices:\n")
+		s.printNotices(notices, "  * ", r.width)
 	}
 	o := r.o
 	o.Fencing = nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/admin/health"
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/status"
 )
@@ -18,12 +19,23 @@ func (s *Shell) cmdTop(c *call) error {
 	return s.watch(c, &statusRequest{output: "text", watch: true, top: true})
 }
 
-// noticeMarks begin notices in a terminal. They say the level without a colour.
-var noticeMarks = map[string]string{"act": "ACT", "wait": "WAIT", "look": "LOOK"}
+// printNotices writes notices, each after a mark. width is that of the terminal; 0 = lines may be long.
+func (s *Shell) printNotices(list []api.Notice, mark string, width int) {
+	indent := strings.Repeat(" ", len(mark)+2)
+	for _, n := range list {
+		s.printf("%s\n", wrap(mark+health.Word(n.Severity)+": "+n.What, width, len(indent)))
+		if n.Does != "" {
+			s.printf("%s\n", wrap(indent+"The cluster: "+n.Does, width, len(indent)))
+		}
+		if n.Do != "" {
+			s.printf("%s\n", wrap(indent+"You: "+n.Do, width, len(indent)))
+		}
+	}
+}
 
 // printTop writes first what is to be known, as the page does, then each node with its services. What needs a look comes first in each
 // list. width is that of the terminal; 0 = lines may be long.
-func (s *Shell) printTop(o *health.Outlook, leader string, width int) {
+func (s *Shell) printTop(o *health.Outlook, v *api.Verdict, leader string, width int) {
 	c := o.Cluster
 	online := 0
 	for _, n := range c.Nodes {
@@ -32,9 +44,9 @@ func (s *Shell) printTop(o *health.Outlook, leader string, width int) {
 		}
 	}
 	running, total := health.RunningServices(c)
-	head := fmt.Sprintf("%d of %d nodes online, %d of %d services running. ", online, len(c.Nodes), running, total)
+	head := fmt.Sprintf("%s: %d of %d nodes online, %d of %d services running. ", health.Word(v.Health), online, len(c.Nodes), running, total)
 	if o.Quorate {
-		head += leader + " decides."
+		head += leader + " is the leader."
 	} else {
 		head += "WITHOUT quorum: nothing new is started."
 	}
@@ -42,15 +54,7 @@ func (s *Shell) printTop(o *health.Outlook, leader string, width int) {
 		head += " Fencing is OFF."
 	}
 	s.printf("%s\n", wrap(head, width, 0))
-	for _, n := range o.Notices() {
-		s.printf("%s\n", wrap(fmt.Sprintf("%-4s %s", noticeMarks[n.Level], n.What), width, 5))
-		if n.Does != "" {
-			s.printf("%s\n", wrap("     The cluster: "+n.Does, width, 5))
-		}
-		if n.Do != "" {
-			s.printf("%s\n", wrap("     You: "+n.Do, width, 5))
-		}
-	}
+	s.printNotices(v.Notices, "", width)
 	s.printf("\n")
 
 	on := map[string][]string{}

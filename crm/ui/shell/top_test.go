@@ -36,19 +36,19 @@ func TestTop(t *testing.T) {
 			o.Cluster.Resources = append(o.Cluster.Resources, &model.Resource{ID: "service-with-a-name", Kind: cib.Primitive, Managed: true, Failed: true, Active: o.Cluster.Nodes[:1]})
 		}
 		var out bytes.Buffer
-		(&Shell{out: &out}).printTop(o, "alpha", width)
+		(&Shell{out: &out}).printTop(o, o.Verdict(), "alpha", width)
 		for line := range strings.Lines(out.String()) {
 			if n := len([]rune(strings.TrimSuffix(line, "\n"))); n > width {
 				t.Errorf("width %d: %d characters: %s", width, n, line)
 			}
 		}
 		text := strings.Join(strings.Fields(out.String()), " ")
-		for _, want := range []string{"2 of 3 nodes online, 14 of 15 services running.", "LOOK gamma is down since", "The cluster: What ran there runs now: db on beta.", "You: Find out why gamma failed"} {
+		for _, want := range []string{"2 of 3 nodes online, 14 of 15 services running.", "Warning: gamma is down since", "The cluster: What ran there runs now: db on beta.", "You: Find out why gamma failed"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("width %d: %q is missing in\n%s", width, want, out.String())
 			}
 		}
-		if strings.Contains(out.String(), "name\n") {
+		if _, nodes, _ := strings.Cut(out.String(), "\n\n"); strings.Contains(nodes, "name\n") {
 			t.Errorf("width %d: a name is parted from what is said of it:\n%s", width, out.String())
 		}
 	}

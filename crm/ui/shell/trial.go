@@ -5,42 +5,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
-	"github.com/quorate/quorate/crm/store/command"
 )
 
-// decide asks the policy what would follow from the work area, on the status known now.
-func decide(snap *editor.Snapshot, doc *cib.Document) (*policy.Decision, error) {
-	return decideTraced(snap, doc, model.Trace{})
-}
-
 func decideTraced(snap *editor.Snapshot, doc *cib.Document, trace model.Trace) (*policy.Decision, error) {
-	input := policy.Input{Document: doc, Now: time.Now().UTC(), Quorate: true, Trace: trace}
-	if snap.State != nil {
-		st := *snap.State
-		st.Document = doc
-		input.Document = command.PolicyDocument(&st, leaderOf(snap))
-	} else {
-		input.Quorate = doc.Head.HaveQuorum == "" || cib.IsTrue(doc.Head.HaveQuorum)
-	}
+	input := admin.Foreseen(snap).With(doc).Input(time.Now())
+	input.Trace = trace
 	return policy.Decide(input)
-}
-
-// leaderOf returns a member that is online: a decision needs some deciding node.
-func leaderOf(snap *editor.Snapshot) string {
-	if snap.State == nil {
-		return ""
-	}
-	for i := range snap.State.Members {
-		if m := &snap.State.Members[i]; m.Online && !m.Removed {
-			return m.Name
-		}
-	}
-	return ""
 }
 
 func (s *Shell) cmdSimulate(c *call) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/peterh/liner"
 
 	"github.com/quorate/quorate/crm/admin/drill"
+	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -264,7 +265,7 @@ func (t *tour) settle(doc *cib.Document) error {
 			}
 		}
 	}
-	out, err := drill.Settle(in)
+	out, err := forecast.Settle(in)
 	if err != nil {
 		return err
 	}

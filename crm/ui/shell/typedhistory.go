@@ -11,8 +11,8 @@ import (
 // agent that was asked in this session marks that name private.
 func (s *Shell) withoutPasswords(history string) string {
 	private := func(name string) bool {
-		for _, agent := range s.agents {
-			if verify.Private(agent.meta, name) {
+		for _, meta := range s.catalog().Known() {
+			if verify.Private(meta, name) {
 				return true
 			}
 		}

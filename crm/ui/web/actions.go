@@ -1,58 +1,23 @@
 package web
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/admin/ops"
+	"github.com/quorate/quorate/crm/admin/plan"
+	"github.com/quorate/quorate/crm/admin/why"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/explain"
-	"github.com/quorate/quorate/crm/ui/shell"
 )
-
-// crm runs a crm command in this process and returns what it printed. What it says of an error becomes the error.
-func (s *Server) crm(ctx context.Context, env map[string]string, args ...string) (string, error) {
-	var out, errs bytes.Buffer
-	code := shell.Run(ctx, shell.Config{In: strings.NewReader(""), Out: &out, Err: &errs, Client: s.client, Getenv: func(name string) string {
-		if v, ok := env[name]; ok {
-			return v
-		}
-		switch name {
-		case "HOME", "USER", "PATH", "TZ":
-			return os.Getenv(name)
-		}
-		return ""
-	}}, args)
-	if code != 0 {
-		return out.String(), &failure{strings.TrimSpace(errs.String() + out.String())}
-	}
-	return out.String(), nil
-}
-
-// scratch writes a file for a crm command.
-func scratch(name string, data []byte) (file string, remove func(), err error) {
-	dir, err := os.MkdirTemp("", "quorate-web-")
-	if err != nil {
-		return "", nil, err
-	}
-	file, remove = filepath.Join(dir, name), func() { os.RemoveAll(dir) }
-	if err := os.WriteFile(file, data, 0o600); err != nil {
-		remove()
-		return "", nil, err
-	}
-	return file, remove, nil
-}
 
 // action is an order of the page.
 type action struct {
@@ -134,8 +99,10 @@ func readAction(r *http.Request) (*action, *ops.Order, error) {
 type planReply struct {
 	Does       []string `json:"does"`
 	Interrupts []string `json:"interrupts,omitempty"`
-	Denied     string   `json:"denied,omitempty"` // why the caller may not do it, and who may
-	Vouch      string   `json:"vouch,omitempty"`  // what the caller has to have made sure of
+	Outages    []string `json:"outages,omitempty"`  // how long each is down
+	Warnings   []string `json:"warnings,omitempty"` // which protection is lost
+	Denied     string   `json:"denied,omitempty"`   // why the caller may not do it, and who may
+	Vouch      string   `json:"vouch,omitempty"`    // what the caller has to have made sure of
 }
 
 func (s *Server) plan(r *http.Request) (any, error) {
@@ -166,19 +133,25 @@ func (s *Server) plan(r *http.Request) (any, error) {
 		}
 		return reply, nil
 	}
-	in, err := after(r.Context(), a, v)
+	then, err := after(r.Context(), a, v)
 	if err != nil {
 		return nil, err
 	}
-	d, err := policy.Decide(in)
+	effect, err := plan.Foresee(v, then)
 	if err != nil {
 		return nil, err
 	}
-	changes := d.Summary()
-	reply.Does = policy.SummaryText(changes)
-	for _, c := range changes {
-		if c.Resource != "" && slices.Contains([]string{"Stop", "Move", "Restart", "Recover", "Demote", "Re-promote"}, c.Verb) {
-			reply.Interrupts = append(reply.Interrupts, c.Resource)
+	reply.Does = policy.SummaryText(effect.Summary)
+	if order.Weakens {
+		reply.Warnings = effect.Weakens
+	}
+	for i := range effect.Interrupted {
+		x := &effect.Interrupted[i]
+		if !strings.HasPrefix(x.How, "migrates") {
+			reply.Interrupts = append(reply.Interrupts, x.Resource)
+		}
+		if x.Milliseconds >= 0 {
+			reply.Outages = append(reply.Outages, plan.Describe(x))
 		}
 	}
 	if len(reply.Does) == 0 {
@@ -187,14 +160,17 @@ func (s *Server) plan(r *http.Request) (any, error) {
 	return reply, nil
 }
 
-// after returns what the cluster would decide on after an action.
-func after(ctx context.Context, a *action, v *admin.View) (policy.Input, error) {
+// after returns the cluster as it would be after an action.
+func after(ctx context.Context, a *action, v *admin.View) (*admin.View, error) {
 	if change := previews[a.Do].whatIf; change != "" {
-		return explain.WhatIf(v.Input(time.Now()), fill(change, a))
+		in, err := explain.WhatIf(v.Input(time.Now()), fill(change, a))
+		then := *v
+		then.Document = in.Document
+		return &then, err
 	}
 	draft := &admin.Draft{View: v}
 	_, err := ops.Do(ctx, draft, a.request())
-	return draft.View.Input(time.Now()), err
+	return draft.View, err
 }
 
 func (s *Server) do(r *http.Request) (any, error) {
@@ -206,36 +182,32 @@ func (s *Server) do(r *http.Request) (any, error) {
 	return struct{}{}, err
 }
 
+// errStatusOnly refuses what needs the configuration to who may see the state alone: what he gets of it would mislead.
+var errStatusOnly = errors.New("you may see the state of the cluster, and not its configuration (config:read)")
+
 func (s *Server) why(r *http.Request) (any, error) {
-	q := r.URL.Query()
-	for _, name := range []string{q.Get("resource"), q.Get("node")} {
-		if strings.HasPrefix(name, "-") {
-			return nil, fmt.Errorf("%q is no name", name)
-		}
+	query := r.URL.Query()
+	v, err := admin.Connect(s.client).Read(r.Context())
+	if err != nil {
+		return nil, err
 	}
-	args := []string{"explain", q.Get("resource")}
-	if node := q.Get("node"); node != "" {
-		args = append(args, node)
+	if v.Local.StatusOnly {
+		return nil, errStatusOnly
 	}
-	if change := q.Get("if"); change != "" {
-		args = append(args, "--if", change)
+	q := why.Question{Resource: query.Get("resource"), Node: query.Get("node")}
+	if change := query.Get("if"); change != "" {
+		q.If = []string{change}
 	}
-	text, err := s.crm(r.Context(), nil, args...)
-	return map[string]string{"text": text}, err
+	answer, err := why.Ask(v.Input(time.Now()), v.Local, q)
+	if err != nil {
+		return nil, err
+	}
+	return map[string]string{"text": strings.Join(answer.Lines(false), "\n")}, nil
 }
 
 // then shows the cluster as a decision saw it, in the form of the present view, with what was decided.
 func (s *Server) then(r *http.Request) (any, error) {
 	in, err := s.client.DecisionInput(r.Context(), r.URL.Query().Get("id"))
-	if err != nil {
-		return nil, err
-	}
-	file, remove, err := scratch("cib.xml", in.Document)
-	if err != nil {
-		return nil, err
-	}
-	defer remove()
-	text, err := s.crm(r.Context(), map[string]string{"CIB_file": file}, "status", "--output", "json")
 	if err != nil {
 		return nil, err
 	}
@@ -247,6 +219,10 @@ func (s *Server) then(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	o, err := health.Read(&admin.View{Document: doc, Quorate: in.Decision.Quorate}, in.Decision.Time)
+	if err != nil {
+		return nil, err
+	}
 	in.Decision.Time = in.Decision.Time.Local() // as all times on the page
-	return map[string]any{"status": json.RawMessage(text), "decision": in.Decision, "does": policy.SummaryText(d.Summary()), "steps": steps(d.Graph)}, nil
+	return map[string]any{"status": o.Report("", o.Verdict()), "decision": in.Decision, "does": policy.SummaryText(d.Summary()), "steps": steps(d.Graph)}, nil
 }

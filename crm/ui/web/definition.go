@@ -1,59 +1,105 @@
 package web
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/plan"
+	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/cib/cibtoml"
 )
 
+// definitionName stands for the text of the editor in messages.
+const definitionName = "definition.toml"
+
+// editing is the configuration as the editor of the page has it.
+type editing struct {
+	live    *editor.Live
+	planner *plan.Planner
+	base    *editor.Snapshot
+	text    string
+}
+
+func (s *Server) load(ctx context.Context) (*editing, error) {
+	l, err := s.client.Local(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if l.StatusOnly {
+		return nil, errStatusOnly
+	}
+	catalog := admin.AgentsOf(s.client)
+	e := &editing{live: &editor.Live{Client: s.client, Metadata: catalog.Metadata}}
+	e.planner = &plan.Planner{Agents: catalog, Stored: e.live.Stored}
+	if e.base, err = e.live.Fetch(ctx, !l.Quorate || l.Leader == ""); err != nil {
+		return nil, err
+	}
+	text, err := cibtoml.Write(e.base.Doc, catalog.TOMLOptions(ctx))
+	e.text = string(text)
+	return e, err
+}
+
 func (s *Server) definition(r *http.Request) (any, error) {
-	text, err := s.crm(r.Context(), nil, "export", "toml")
-	return map[string]string{"text": text, "base": digest(text)}, err
+	e, err := s.load(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	return map[string]string{"text": e.text, "base": digest(e.text)}, nil
 }
 
 func digest(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 
-// withDefinition writes the body to a file for a crm command, and returns what that says.
-func (s *Server) withDefinition(r *http.Request, args ...string) (any, error) {
-	var in struct {
-		Text string `json:"text"`
-		Plan string `json:"plan"`
-		Base string `json:"base"` // digest of the definition that was edited; "" = of none
+// edited is what the editor sends.
+type edited struct {
+	Text string `json:"text"`
+	Plan string `json:"plan"` // id of the plan that was shown
+	Base string `json:"base"` // digest of the definition that was edited; "" = of none
+}
+
+// planEdited works out what the text of a request would do.
+func (s *Server) planEdited(r *http.Request, in *edited) (*editing, *plan.Plan, error) {
+	if err := json.NewDecoder(r.Body).Decode(in); err != nil {
+		return nil, nil, err
 	}
-	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
-		return nil, err
+	e, err := s.load(r.Context())
+	if err != nil {
+		return nil, nil, err
 	}
-	if in.Base != "" {
-		now, err := s.crm(r.Context(), nil, "export", "toml")
-		if err != nil {
-			return nil, err
-		}
-		if digest(now) != in.Base {
-			return nil, &failure{"The configuration was changed after this text was loaded, and applying it would undo that. Copy what you need, press \"Discard my edits\", and edit again."}
-		}
+	if in.Base != "" && in.Base != digest(e.text) {
+		return nil, nil, admin.Failf("plan-changed", "the configuration was changed after this text was loaded, and applying it would undo that").
+			Next("copy what you need, press \"Discard my edits\", and edit again")
 	}
-	file, remove, err := scratch("definition.toml", []byte(in.Text))
+	p, err := e.planner.Text(r.Context(), e.base, definitionName, []byte(in.Text))
+	return e, p, err
+}
+
+func (s *Server) planDefinition(r *http.Request) (any, error) {
+	_, p, err := s.planEdited(r, new(edited))
 	if err != nil {
 		return nil, err
 	}
-	defer remove()
-	if in.Plan != "" && !strings.HasPrefix(in.Plan, "-") {
-		args = append(args, "--plan", in.Plan)
-	}
-	text, err := s.crm(r.Context(), nil, append(args, file)...)
-	text = strings.ReplaceAll(text, file, "the definition")
-	var f *failure
-	if errors.As(err, &f) {
-		err = &failure{strings.ReplaceAll(f.Text, file, "the definition")}
-	}
-	return map[string]string{"text": text}, err
+	return map[string]any{"text": p.String(), "plan": p.ID, "refused": len(p.Errors) > 0}, nil
 }
 
-func (s *Server) planDefinition(r *http.Request) (any, error) { return s.withDefinition(r, "plan") }
-
 func (s *Server) applyDefinition(r *http.Request) (any, error) {
-	return s.withDefinition(r, "-m", "by the web page", "apply", "--yes")
+	var in edited
+	e, p, err := s.planEdited(r, &in)
+	if err != nil {
+		return nil, err
+	}
+	if len(p.Edits) == 0 {
+		return map[string]string{"text": p.String()}, nil
+	}
+	if err := p.Check(in.Plan, false); err != nil {
+		return nil, err
+	}
+	if err := e.live.Commit(r.Context(), p.Base, p.Edits, editor.Options{Message: "by the web page"}); err != nil {
+		return nil, err
+	}
+	return map[string]string{"text": "Applied:\n  " + strings.Join(p.Changes, "\n  ")}, nil
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/prometheus/common/expfmt"
 
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
@@ -109,7 +111,12 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
+	verdict, err := health.Ask(ctx, admin.Connect(c.Client), &admin.View{Document: doc, State: st, Local: l, Leader: leader, Quorate: leader != ""})
+	if err != nil {
+		return
+	}
 	read = true
+	judged(out, l, verdict)
 	nodes(out, view)
 	resources(out, view)
 	configuration(out, st)
@@ -257,6 +264,23 @@ func nodeID(st *command.State, name string) string {
 	return ""
 }
 
+// judged are the metrics of the verdict.
+func judged(out samples, l *api.Local, v *api.Verdict) {
+	for _, state := range []string{api.Healthy, api.Warning, api.Recovering, api.Critical} {
+		out.add("quorate_health", "The verdict of crm status: 1 for the state that the cluster is in.", number(v.Health == state), "state", state)
+	}
+	for _, severity := range []string{api.Info, api.Warning, api.Recovering, api.Critical} {
+		count := 0.0
+		for _, n := range v.Notices {
+			count += number(n.Severity == severity)
+		}
+		out.add("quorate_notices", "Notices of crm status, by severity.", count, "severity", severity)
+	}
+	out.add("quorate_services_down", "Services that should run and do not.", float64(len(v.Down)))
+	out.add("quorate_warnings", "Warnings of this node, and notices about what needs a person (crm cluster health).",
+		float64(len(l.Warnings)+len(health.NeedsPerson(v))))
+}
+
 // own are the metrics that Pacemaker has no counterpart for.
 func own(out samples, l *api.Local, st *command.State) {
 	out.add("quorate_build_info", "Version of the daemon.", 1, "version", l.Version, "node", l.Node)
@@ -267,7 +291,6 @@ func own(out samples, l *api.Local, st *command.State) {
 	out.add("quorate_pending_operations", "Operations that are under way in the cluster.", float64(len(st.Pending)))
 	out.add("quorate_node_runs", "Operations that this node runs, with results that are not recorded yet.", float64(l.PendingRuns))
 	out.add("quorate_deferred_actions", "What the cluster wants and does not begin yet.", float64(len(l.Deferred)))
-	out.add("quorate_warnings", "Warnings of this node (crm cluster health).", float64(len(l.Warnings)))
 	out.add("quorate_feature_level", "Feature level of the cluster.", float64(st.Feature))
 	if h := l.Health; h != nil {
 		out.add("quorate_certificate_days_left", "Days until this node's certificate ends.", time.Until(h.CertificateEnds).Hours()/24)

@@ -41,7 +41,7 @@ func TestBrowser_FencingFailed(t *testing.T) {
 	ctx := browse(t, serve(t, socket))
 	do(t, ctx, size(1280, 900, false))
 	got := waitText(t, ctx, "#troubles", "clearstate "+lost)
-	for _, want := range []string{"Act now", lost + " does not answer", "the switch does not answer", "starts nowhere else", "power switch"} {
+	for _, want := range []string{"Critical", lost + " does not answer", "the switch does not answer", "starts nowhere else", "power switch"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is missing in %s", want, got)
 		}

@@ -9,8 +9,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/api/editor"
 )
 
 // Times of the live view.
@@ -20,7 +23,7 @@ const (
 	mostPause   = 2 * time.Second        // a view that took long because it waited, for a leader that was just lost, is no reason to rest
 	linksEvery  = 2 * time.Second        // links and warnings are no entries of the log, so they are looked at
 	linger      = 5 * time.Second        // views are made for so long after the last viewer has gone
-	statusEvery = time.Minute            // rules and failure timeouts change the status without an entry
+	statusEvery = 10 * time.Second       // rules, failure timeouts and overdue operations change the status without an entry
 )
 
 // view is what the page shows: "crm status --output json" and what this node sees.
@@ -42,7 +45,6 @@ type view struct {
 // views makes the present view while somebody looks, once for all who do.
 type views struct {
 	client *client.Client
-	crm    func(ctx context.Context, env map[string]string, args ...string) (string, error)
 
 	mu       sync.Mutex
 	latest   []byte
@@ -51,8 +53,8 @@ type views struct {
 	stopFeed context.CancelFunc // nil = no views are made
 }
 
-func newViews(c *client.Client, crm func(context.Context, map[string]string, ...string) (string, error)) *views {
-	return &views{client: c, crm: crm, next: make(chan struct{})}
+func newViews(c *client.Client) *views {
+	return &views{client: c, next: make(chan struct{})}
 }
 
 // build makes the present view. The status, which costs the daemon most in a large cluster, is taken from the view before while nothing
@@ -69,19 +71,31 @@ func (v *views) build(ctx context.Context, before *view) (*view, error) {
 		return out, nil
 	}
 	out.Looks = looks(ctx, v.client)
-	text, err := v.crm(ctx, nil, "status", "--output", "json")
-	if err != nil {
+	if out.Status, err = v.status(ctx); err != nil {
 		return nil, err
 	}
-	var small bytes.Buffer
-	if err := json.Compact(&small, []byte(text)); err != nil {
-		return nil, fmt.Errorf("status: %w", err)
-	}
-	out.Status = small.Bytes()
 	for _, usual := range usually {
 		out.Status = bytes.ReplaceAll(out.Status, []byte(usual), nil)
 	}
 	return out, nil
+}
+
+// status is the report of the cluster as JSON.
+func (v *views) status(ctx context.Context) ([]byte, error) {
+	c := admin.Connect(v.client)
+	now, err := c.ReadBy(ctx, (*editor.Live).Overview)
+	if err != nil {
+		return nil, err
+	}
+	o, err := health.Read(now, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	verdict, err := health.Ask(ctx, c, now)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(o.Report(now.Leader, verdict))
 }
 
 // usually are fields with which nearly all of thousands of resources come; the page takes them for granted. Each is followed by another
@@ -90,7 +104,7 @@ var usually = []string{`"kind":"primitive",`, `"role":"Started",`}
 
 // cause says all that the status depends on besides the time.
 func cause(l *api.Local) string {
-	text := fmt.Sprintln(l.Applied, l.Leader, l.Quorate, l.Waits, l.Deferred, l.Matrix, l.Lost, l.Warnings)
+	text := fmt.Sprintln(l.Applied, l.Leader, l.Quorate, l.Waits, l.Deferred, l.Matrix, l.Lost, l.Warnings, l.Decision)
 	for _, p := range l.Peers {
 		text += fmt.Sprintln(p.Node, p.State, p.Cause, p.Connected)
 		for _, k := range p.Links {

@@ -12,7 +12,7 @@ import (
 func BenchmarkView(b *testing.B) {
 	_, socket := newStage(b, generate.Size{Nodes: 60, Resources: 2000, Mix: "primitives", State: "steady"})
 	s := &Server{client: client.New(socket)}
-	s.views = newViews(s.client, s.crm)
+	s.views = newViews(s.client)
 	for b.Loop() {
 		if _, err := s.views.build(b.Context(), nil); err != nil {
 			b.Fatal(err)

@@ -5,7 +5,7 @@
 // something need that cookie, a header that no form of another site can send, and the page's own origin; requests for another
 // host name than the one listened on are refused, so that no name that somebody points here reaches the page.
 //
-// What changes the cluster goes through crm/ui/shell, so that it is checked, worded and recorded as if it had been typed.
+// What it shows and does is the work of crm/admin, as for the shell and the API.
 package web
 
 import (
@@ -113,7 +113,7 @@ func Run(ctx context.Context, cfg Config) error {
 		}
 		l = tls.NewListener(l, &tls.Config{Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS13, NextProtos: []string{"http/1.1"}})
 	}
-	s.views = newViews(s.client, s.crm)
+	s.views = newViews(s.client)
 	scheme := "http"
 	if s.secure {
 		scheme = "https"
@@ -265,11 +265,6 @@ func sameOrigin(r *http.Request) bool {
 	return err == nil && u.Host == r.Host
 }
 
-// failure is an error with what to do next, as crm gave it.
-type failure struct{ Text string }
-
-func (f *failure) Error() string { return f.Text }
-
 // describe is an error with what to do next.
 func describe(err error) string {
 	hint := ""
@@ -278,10 +273,14 @@ func describe(err error) string {
 	} else if e, ok := errors.AsType[*client.Error](err); ok && e.Reply.Code != api.CodeRefused {
 		hint = e.Reply.Hint
 	}
-	if hint == "" {
-		return err.Error()
+	text := err.Error()
+	if list, ok := errors.AsType[*admin.List](err); ok {
+		text = errors.Join(list.Errors...).Error() // a line for each
 	}
-	return err.Error() + "\nHint: " + hint
+	if hint == "" {
+		return text
+	}
+	return text + "\nHint: " + hint
 }
 
 func answer(w http.ResponseWriter, r *http.Request, f func(*http.Request) (any, error)) {

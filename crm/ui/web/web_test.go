@@ -13,7 +13,7 @@ import (
 // The page carries the rights of who started it: nobody else may use it, and no other site may have it do something.
 func TestHandler_Door(t *testing.T) {
 	s := &Server{client: client.New("/nowhere"), links: map[string]time.Time{}, sessions: map[string]time.Time{}}
-	s.views = newViews(s.client, s.crm)
+	s.views = newViews(s.client)
 	h := s.Handler()
 	ask := func(method, path string, change func(*http.Request)) *httptest.ResponseRecorder {
 		r := httptest.NewRequest(method, "http://127.0.0.1:7630"+path, strings.NewReader(`{"do":"stop","on":"web"}`))

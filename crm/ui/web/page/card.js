@@ -40,6 +40,7 @@ function fill() {
     if (fails.length) go('Clean up', 'cleanup');
     if (parts.some(p => !p.nodes || !p.managed || p.pending || p.failed)) go('Start', 'start');
     go('Stop', 'stop');
+    if (on.length && parts.every(p => p.managed)) go('Restart', 'restart');
     const targets = s.nodes.filter(n => n.online && !n.unclean && String(on) !== n.name), to = make('select');
     to.id = 'moveto';
     to.ariaLabel = 'Move to';
@@ -97,10 +98,10 @@ async function confirm(label, action, note = '') {
   try {
     const p = await ask('/api/plan', action);
     if (!current()) return;
-    $('askdoes').replaceChildren(...p.does.map(t => make('li', plain(t))));
+    $('askdoes').replaceChildren(...p.does.map(t => make('li', plain(t))), ...(p.outages || []).map(t => make('li', t)));
     $('yes').classList.toggle('bad', !!(p.interrupts || p.vouch || action.do === 'fence'));
     if (action.do === 'move') $('askdoes').append(make('li', 'It stays bound to that node, and goes back there whenever it can, until "Undo moves".'));
-    $('askstops').textContent = p.interrupts ? 'This interrupts ' + p.interrupts.join(', ') : '';
+    $('askstops').textContent = [...p.interrupts ? ['This interrupts ' + p.interrupts.join(', ')] : [], ...(p.warnings || []).map(t => 'Warning: ' + t)].join('\n');
     if (p.denied) {
       $('askdenied').textContent = p.denied;
       $('yes').hidden = true;

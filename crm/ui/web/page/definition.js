@@ -18,10 +18,10 @@ $('planedit').onclick = async () => {
   $('editplan').textContent = '…';
   $('applyedit').disabled = true;
   try {
-    const edit = { text: $('definition').value, base: loaded.base }, text = (await ask('/api/definition/plan', edit)).text;
-    $('editplan').textContent = text.trim();
-    planned = { ...edit, plan: (text.match(/^Plan (\S+)/m) || [])[1] || '' };
-    $('applyedit').disabled = !!view.looks || edit.text !== $('definition').value;
+    const edit = { text: $('definition').value, base: loaded.base }, p = await ask('/api/definition/plan', edit);
+    $('editplan').textContent = p.text.trim();
+    planned = { ...edit, plan: p.plan };
+    $('applyedit').disabled = !!view.looks || p.refused || edit.text !== $('definition').value;
   } catch (e) { $('editplan').textContent = e.message; }
 };
 $('applyedit').onclick = async () => {

@@ -39,7 +39,7 @@ function look(r, s, node) {
   if (r.failed || r.blocked) return ['bad', r.blocked ? 'blocked' : 'failed'];
   if (r.pending) return ['wait', r.pending + ' …'];
   if ((s.pending || []).some(p => p.Resource === r.id)) return ['wait', 'changing …'];
-  if (!r.nodes) return failuresOf(s, r.id).length ? ['bad', 'failed'] : ['off', 'stopped'];
+  if (!r.nodes) return failuresOf(s, r.id).length ? ['bad', 'failed'] : (s.down || []).some(d => d === r.id || d === base(r.id)) ? ['bad', 'down'] : ['off', 'stopped'];
   if (!r.managed) return ['off', 'unmanaged'];
   if (r.degraded) return ['wait', 'degraded'];
   return [r.role === 'Promoted' ? 'ok promoted' : 'ok', !r.role || r.role === 'Started' ? '' : r.role.toLowerCase()];
@@ -59,7 +59,7 @@ function draw() {
     notices(p);
   }
   if (!past) say($('sum'), `${counts(s)} ` +
-    (s.quorate ? `${s.leader} decides.` : 'NO QUORUM: nothing new is started.') + (s.fencing_enabled ? '' : ' Fencing is OFF.'));
+    (s.quorate ? `${s.leader} is the leader.` : 'NO QUORUM: nothing new is started.') + (s.fencing_enabled ? '' : ' Fencing is OFF.'));
   const grid = $('grid'), now = new Map(), at = new Map(s.nodes.map(n => [n.name, []])), nowhere = [];
   for (const r of services) for (const list of r.nodes ? r.nodes.map(n => at.get(n) || nowhere) : [nowhere]) list.push(r);
   const columns = s.nodes.map(n => ({ name: n.name, node: n, list: at.get(n.name) })).concat({ name: 'Not running', list: nowhere });
@@ -79,7 +79,7 @@ function draw() {
     shown += list.length;
     for (const r of list) now.set(r.id + '@' + c.name, looks.get(r)[0]);
     // What has not changed keeps its elements: most of a large cluster, each time.
-    const most = all.has(c.name) ? list.length : MOST, state = !c.node ? String(list.length) : stateOf(c.node) + (c.name === s.leader ? ', decides' : '');
+    const most = all.has(c.name) ? list.length : MOST, state = !c.node ? String(list.length) : stateOf(c.node) + (c.name === s.leader ? ', leader' : '');
     const same = JSON.stringify([state, troubled, most, list.map(r => [r.id, looks.get(r), r.agent, r.inside.map(i => i.id)])]);
     const was = drawn.get((c.node ? 'node ' : '') + c.name), box = was && was.same === same ? was.box : column(c, list, most, state, troubled, looks);
     kept.set((c.node ? 'node ' : '') + c.name, { same, box });
@@ -129,8 +129,9 @@ function column(c, list, most, state, troubled, looks) {
   return box;
 }
 
-// Levels of notices, with words and signs, so that they can be told apart without a colour.
-const LEVELS = { act: ['▲', 'Act now'], wait: ['◷', 'At work'], look: ['●', 'Good to know'] };
+// Severities and verdicts, with signs and words, so that they can be told apart without a colour, and their classes.
+const LEVELS = { critical: ['▲', 'Critical', 'act'], recovering: ['◷', 'Recovering', 'wait'], warning: ['◆', 'Warning', 'warn'],
+  info: ['●', 'Info', 'look'], healthy: ['✓', 'Healthy', 'ok'] };
 const unfolded = new Map();
 
 // notices tells what is wrong, what the cluster does about it, and what is left to do. "crm top" has the same.
@@ -139,14 +140,13 @@ function notices(s) {
   box.hidden = !list.length;
   if (box.dataset.same === same) return;
   box.dataset.same = same;
-  const worst = ['act', 'wait', 'look'].find(level => list.some(n => n.level === level)), verdict = $('verdict');
-  [verdict.dataset.sign, verdict.textContent] = LEVELS[worst] || ['✓', 'All is well'];
-  verdict.className = worst || 'ok';
+  const verdict = $('verdict');
+  [verdict.dataset.sign, verdict.textContent, verdict.className] = LEVELS[s.health];
   verdict.hidden = false;
   // Few are unfolded, so that the nodes stay in sight; what a person has folded or unfolded stays so.
   box.replaceChildren(...list.map((n, i) => {
-    const e = make('details', undefined, 'notice ' + n.level), head = make('summary'), level = make('strong', LEVELS[n.level][1], 'level');
-    level.dataset.sign = LEVELS[n.level][0];
+    const e = make('details', undefined, 'notice ' + LEVELS[n.severity][2]), head = make('summary'), level = make('strong', LEVELS[n.severity][1], 'level');
+    level.dataset.sign = LEVELS[n.severity][0];
     head.append(level, ' ', make('span', n.what));
     head.onclick = () => { unfolded.set(n.what, !e.open); };
     e.open = unfolded.get(n.what) ?? i < (n.level === 'look' ? 2 : 3);

@@ -1,29 +1,26 @@
-package shell
+package why
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/crm/cib"
-	reasons "github.com/quorate/quorate/crm/policy/explain"
+	"github.com/quorate/quorate/crm/policy/explain"
 	"github.com/quorate/quorate/crm/policy/model"
 )
 
-// TestPrintFailures names a failure of the resource that was asked about, with its reason or else the end of what the agent wrote.
-func TestPrintFailures(t *testing.T) {
+// TestFailures names a failure of the resource that was asked about, with its reason or else the end of what the agent wrote.
+func TestFailures(t *testing.T) {
 	t.Parallel()
-	var out bytes.Buffer
-	s := &Shell{out: &out}
 	n, web, db := &model.Node{Name: "alpha"}, &model.Resource{ID: "web"}, &model.Resource{ID: "db"}
-	s.printFailures(&model.Cluster{FailedOps: []model.FailedOp{
+	list := failures(&model.Cluster{FailedOps: []model.FailedOp{
 		{Node: n, Resource: web, Op: &cib.HistoryOp{Operation: "start", RC: 6, Output: "1\n2\n3\n4\n5\nline 7: no such word\n"}},
 		{Node: n, Resource: web, Op: &cib.HistoryOp{Operation: "monitor", RC: 1, ExitReason: "no answer", Output: "usage"}},
 		{Node: n, Resource: db, Op: &cib.HistoryOp{Operation: "stop", RC: 1}},
 		{Node: n, Op: &cib.HistoryOp{Operation: "stop", RC: 1}},
-	}}, []reasons.Instance{{Resource: "web"}})
+	}}, []explain.Instance{{Resource: "web"}})
 	want := "The start of web on alpha failed: not configured\n  | 2\n  | 3\n  | 4\n  | 5\n  | line 7: no such word\nThe monitor of web on alpha failed: error (no answer)\n"
-	if got := out.String(); got != want {
+	if got := strings.Join(list, "\n") + "\n"; got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, strings.TrimSpace(want))
 	}
 }

@@ -1,0 +1,110 @@
+// Package forecast works out, along the action graphs of the decisions that would follow, which services are down for
+// how long. Plans, drills and the page all use it. The package is pure.
+//
+// An outage lasts from the beginning of a stop or a demotion to the end of the start or promotion that makes up for it,
+// with all that this has to wait for. The time for which the cluster's limits hold an action back is not part of it.
+package forecast
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/simulate"
+	"github.com/quorate/quorate/crm/transition"
+)
+
+// maxRounds bounds the transitions until nothing more is to be done. Usual configurations need two.
+const maxRounds = 20
+
+// Span is a length of time.
+type Span struct {
+	// Usual is what it takes if each operation takes as long as it did before. One that is not on record counts as nothing.
+	Usual time.Duration
+	// Worst is what it takes if each operation succeeds just before its timeout.
+	Worst time.Duration
+	// Guessed says that not all operations are on record, so that it may well take longer than Usual.
+	Guessed bool
+}
+
+// Expected is the usual time if all of it is on record, and else the worst.
+func (s Span) Expected() time.Duration {
+	if s.Guessed {
+		return s.Worst
+	}
+	return s.Usual
+}
+
+func (s Span) plus(o Span) Span {
+	return Span{s.Usual + o.Usual, s.Worst + o.Worst, s.Guessed || o.Guessed}
+}
+
+// Longer returns the longer of two spans, for the usual and for the worst case apart.
+func Longer(s, o Span) Span {
+	return Span{max(s.Usual, o.Usual), max(s.Worst, o.Worst), s.Guessed || o.Guessed}
+}
+
+// Outage is a primitive that stops, or loses its promotion, on a node.
+type Outage struct {
+	// Resource is its name in the history, and Service its id in the configuration.
+	Resource, Service string
+	Node              string
+	// Demoted says that it was promoted; the outage then lasts until an instance is promoted again, if one is.
+	Demoted bool
+	// To is the node on which it is back. It is empty if it does not come back, and then Span means nothing.
+	To string
+	Span
+}
+
+// Forecast is what follows from the input of a decision.
+type Forecast struct {
+	// First is the decision that is made at once, and After the cluster when nothing more is to be done.
+	First *policy.Decision
+	After policy.Input
+	// Outages are in the order of the graphs.
+	Outages []Outage
+	// Up says, by the id in the configuration, how long after the first decision the last start or promotion has ended.
+	Up map[string]Span
+}
+
+// Of makes the forecast. The history in known says how long operations have taken. Together with an error that the
+// cluster would not come to rest, it returns what was found until then.
+func Of(in policy.Input, known *cib.Document) (*Forecast, error) {
+	f := &Forecast{Up: map[string]Span{}}
+	t := &timeline{forecast: f, recorded: recordedTimes(known)}
+	var err error
+	f.After, err = settle(in, func(d *policy.Decision) {
+		if f.First == nil {
+			f.First = d
+		}
+		t.add(d)
+	})
+	t.finish()
+	return f, err
+}
+
+// Settle plays what the cluster would do until nothing more is to be done.
+func Settle(in policy.Input) (policy.Input, error) { return settle(in, func(*policy.Decision) {}) }
+
+func settle(in policy.Input, decided func(d *policy.Decision)) (policy.Input, error) {
+	for range maxRounds {
+		d, err := policy.Decide(in)
+		if err != nil {
+			return in, err
+		}
+		decided(d)
+		// The start and stop of a group whose members have to wait are planned each time, and change nothing.
+		if !slices.ContainsFunc(d.Graph.Synapses, func(s transition.Synapse) bool { return s.Action.Kind != transition.PseudoEvent }) {
+			return in, nil
+		}
+		x := simulate.Execute(in.Document, d, nil, in.Now)
+		if x.Terminated {
+			return in, errors.New("the cluster would wait for ever: a transition has actions that can never begin")
+		}
+		in.Document = x.Document
+	}
+	return in, fmt.Errorf("the cluster would not come to rest: it still changes things after %d transitions", maxRounds)
+}

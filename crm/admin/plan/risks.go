@@ -1,0 +1,116 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
+)
+
+// removal says that a change leaves no resource, or less than half; "" = it does not.
+func removal(had, left int) string {
+	switch {
+	case had > 0 && left == 0:
+		return fmt.Sprintf("NO RESOURCE IS LEFT: all %d go, and the services that they run are stopped", had)
+	case 2*left < had:
+		return fmt.Sprintf("MOST RESOURCES GO: %d of %d are left, and the services of the others are stopped", left, had)
+	}
+	return ""
+}
+
+// newRisks names what an administrator should know before applying: what the change brings, and what stands already.
+func newRisks(base *editor.Snapshot, doc *cib.Document, summary []policy.Change) (fresh, standing []string) {
+	before := risks(base, base.Doc)
+	for _, r := range risks(base, doc) {
+		if slices.Contains(before, r) {
+			standing = append(standing, r)
+		} else {
+			fresh = append(fresh, r)
+		}
+	}
+	for _, ch := range summary {
+		if ch.Verb == "Fence" {
+			fresh = append(fresh, fmt.Sprintf("node %s is fenced: everything on it ends hard", ch.Node))
+		}
+	}
+	return append(fresh, settingRisks(base.Doc, doc)...), standing
+}
+
+// settingRisks names changes of what holds the cluster together.
+func settingRisks(now, then *cib.Document) []string {
+	var out []string
+	for _, c := range cib.Diff(now, then) {
+		switch c.Kind {
+		case cib.KindCluster:
+			out = append(out, "the links or timings of the cluster change: nodes that cannot reach each other on the new ones are cut off")
+		case cib.KindNode:
+			was, had := cib.FindObject(&now.Config, c.Kind, c.ID)
+			switch {
+			case had && c.Object != nil && slices.ContainsFunc(was.Node.Links, func(l cib.NodeLink) bool { return !slices.Contains(c.Object.Node.Links, l) }):
+				out = append(out, fmt.Sprintf("the addresses of node %s change: wrong ones cut it off", c.ID))
+			case had && c.Object != nil && (was.Node.Voter != c.Object.Node.Voter || was.Node.Witness != c.Object.Node.Witness):
+				out = append(out, fmt.Sprintf("node %s votes in another way: quorum changes", c.ID))
+			}
+		}
+	}
+	return out
+}
+
+// risks names what is dangerous in a configuration.
+func risks(base *editor.Snapshot, doc *cib.Document) []string {
+	var out []string
+	if q := cib.EffectiveProperty(doc, "no-quorum-policy"); q == "ignore" {
+		out = append(out, "no-quorum-policy=ignore: a part without quorum goes on")
+	}
+	if cib.IsTrue(cib.EffectiveProperty(doc, "maintenance-mode")) {
+		out = append(out, "maintenance-mode is on: nothing is started, stopped or watched")
+	}
+	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+		if v, ok := cib.Value(r.Meta, "is-managed"); ok && !cib.IsTrue(v) {
+			out = append(out, fmt.Sprintf("%s is not managed: it is not recovered", r.ID))
+		}
+		if r.Kind != cib.Primitive || r.Class == "stonith" || r.Template != "" || r.Operations.IDRef != "" {
+			return
+		}
+		if !slices.ContainsFunc(r.Operations.List, func(o cib.Operation) bool { return o.Name == "monitor" }) {
+			out = append(out, fmt.Sprintf("%s has no monitor: its failure would not be noticed", r.ID))
+		}
+	})
+	if able := ableNodes(base, doc); able == 1 {
+		out = append(out, "only one node can run resources: nothing can fail over")
+	} else if able == 0 {
+		out = append(out, "no node can run resources")
+	}
+	return out
+}
+
+// ableNodes counts the nodes that run resources with the configuration: online, no witness, not in standby. -1 = not
+// known.
+func ableNodes(base *editor.Snapshot, doc *cib.Document) int {
+	if base.State == nil {
+		return -1
+	}
+	able := 0
+	for i := range doc.Config.Nodes {
+		n := &doc.Config.Nodes[i]
+		m := base.State.Member(n.Name)
+		standby, _ := cib.Value(n.Attributes, "standby")
+		if m != nil && m.Online && !n.Witness && !cib.IsTrue(standby) && standby != "on" {
+			able++
+		}
+	}
+	return able
+}
+
+// CountResources counts the primitives and bundles of a configuration.
+func CountResources(doc *cib.Document) int {
+	n := 0
+	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+		if r.Kind == cib.Primitive || r.Kind == cib.Bundle {
+			n++
+		}
+	})
+	return n
+}

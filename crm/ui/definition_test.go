@@ -1,0 +1,115 @@
+package ui
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/crm/api"
+)
+
+// appliers apply a definition, each through one front end.
+var appliers = map[string]func(c *cluster, text string) (string, bool){
+	"shell": func(c *cluster, text string) (string, bool) { return c.run("crm apply --yes " + c.file(text)) },
+	"api": func(c *cluster, text string) (string, bool) {
+		return c.api(api.PathApply, api.ApplyRequest{Text: text})
+	},
+	"page": func(c *cluster, text string) (string, bool) {
+		return c.web("/api/definition/apply", map[string]string{"text": text})
+	},
+}
+
+func (c *cluster) file(text string) string {
+	name := filepath.Join(c.t.TempDir(), "site.toml")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		c.t.Fatal(err)
+	}
+	return name
+}
+
+// edited is the definition of the cluster with one part replaced.
+func (c *cluster) edited(old, replacement string) string {
+	text := c.must("crm export toml")
+	if !strings.Contains(text, old) {
+		c.t.Fatalf("%q is not in\n%s", old, text)
+	}
+	return strings.Replace(text, old, replacement, 1)
+}
+
+// What "crm configure" refuses is refused in a definition, and nothing is changed.
+func TestApply_EachFrontEnd(t *testing.T) {
+	for _, row := range []struct{ old, replacement, refusal string }{
+		{"port = 5432", "port = 5433", ""},
+		{"ocf:test:Dummy", "ocf:test:Dumy", "did you mean ocf:test:Dummy"},
+		{"port = 5432", "prot = 5432", "has no parameter"},
+		{"port = 5432", `port = "5432x"`, "takes a whole number"},
+		{"port = 5432", "port = ", ".toml:"},
+	} {
+		for name, apply := range appliers {
+			t.Run(row.replacement+"/"+name, func(t *testing.T) {
+				c := newCluster(t, protected)
+				before := c.stored()
+				said, ok := apply(c, c.edited(row.old, row.replacement))
+				if ok != (row.refusal == "") || ok == (c.stored() == before) || !strings.Contains(said, row.refusal) {
+					t.Errorf("success = %v: %s", ok, said)
+				}
+			})
+		}
+	}
+}
+
+// A value of the wrong type can be forced, and then blocks no other change.
+func TestApply_Forced(t *testing.T) {
+	c := newCluster(t, protected)
+	if said, ok := c.run("crm resource param db set port many"); ok {
+		t.Errorf("a word is taken for a number: %s", said)
+	}
+	c.must("crm -F apply " + c.file(c.edited("port = 5432", `port = "many"`)))
+	c.must("crm apply --yes " + c.file(c.edited(`"10s"`, `"11s"`)))
+	c.must("crm resource meta db set priority 1")
+	if said, ok := c.api(api.PathApply, api.ApplyRequest{Text: c.edited(`"many"`, `"few"`), Force: true}); !ok || !strings.Contains(c.stored(), "port=few") {
+		t.Errorf("forced by the API: %s", said)
+	}
+}
+
+// The API makes the plan of the shell, applies only the plan that was seen, and explains.
+func TestPlan_API(t *testing.T) {
+	c := newCluster(t, protected)
+	text := c.edited("port = 5432", "port = 5433")
+	answer, _ := c.api(api.PathPlan, api.Definition{Text: text})
+	got, want := decode[api.Plan](t, answer), decode[api.Plan](t, c.must("crm plan --output json "+c.file(text)))
+	if got.ID == "" || got.ID != want.ID || !slices.Equal(got.Interrupted, want.Interrupted) {
+		t.Fatalf("the API plans %+v, and the shell %+v", got, want)
+	}
+	// web is down for its own stop and start, and for those of db, of 20 s each at worst.
+	at := slices.IndexFunc(got.Interrupted, func(i api.Interruption) bool { return i.Resource == "web" })
+	if at < 0 || got.Interrupted[at].Worst != 80_000 {
+		t.Errorf("interrupted: %+v", got.Interrupted)
+	}
+	if said, ok := c.api(api.PathApply, api.ApplyRequest{Text: text, Plan: "0123456789ab"}); ok || !strings.Contains(said, api.CodeConflict) {
+		t.Errorf("with another plan: %s", said)
+	}
+	if said, ok := c.api(api.PathApply, api.ApplyRequest{Text: text, Plan: got.ID}); !ok {
+		t.Errorf("with its plan: %s", said)
+	}
+	if said, ok := c.api(api.PathApply, api.ApplyRequest{Text: " \n"}); ok || !strings.Contains(said, "defines nothing") {
+		t.Errorf("an empty text: %s", said)
+	}
+	answer, _ = c.api(api.PathExplain+"?resource=web&if=node+a+lost", nil)
+	if why := decode[api.Explanation](t, answer); len(why.Instances) != 1 || why.Instances[0].Wanted == "a" || len(why.Instances[0].Why) == 0 {
+		t.Errorf("explain: %s", answer)
+	}
+}
+
+// A service that is restarted in place, because what it needs was lost, is down too.
+func TestDrill_RestartedInPlace(t *testing.T) {
+	c := newCluster(t, protected)
+	for line := range strings.Lines(c.must("crm drill node b")) {
+		if strings.HasPrefix(line, "web") && strings.Contains(line, "at most") {
+			return
+		}
+	}
+	t.Errorf("web has no downtime:\n%s", c.must("crm drill node b"))
+}
