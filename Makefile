@@ -41,7 +41,7 @@ lab-all: build ## every case of the lab with NODES (default 5) machines, SEEDS (
 	@GO='$(GO)' sh .ci/clock || echo "the cases with wrong clocks are skipped"
 	bin/quorate-lab all $(foreach n,$(or $(NODES),5),--nodes $(n)) --seeds $(or $(SEEDS),3) $(if $(HOLD),--hold $(HOLD)) $(CASES)
 
-test-services: build ## databases and web servers under Debian's agents on three machines, through faults: needs root (SHORT=1: the short form)
+test-services: build ## databases and web servers under Debian's agents on two and three machines, through faults: needs root (SHORT=1: the short form)
 	@python3 .ci/services/test_judge.py
 	@.ci/services/run $(if $(SHORT),--short) $(SERVICES)
 

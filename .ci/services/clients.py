@@ -7,6 +7,7 @@ PATIENCE = 0.5
 class Client:
     """Calls ask() until stopped. For stores, ask() writes row number n and returns whether it is confirmed."""
     every = 0.05
+    replicas = 2  # machines beside the one that is asked
 
     def __init__(self, address):
         self.address, self.good, self.rows, self.ended = address, [], set(), threading.Event()
@@ -157,7 +158,7 @@ class MariaDB(Lines):
 
 
 class Redis(Lines):
-    """A row counts as confirmed when both replicas have it; redis promises nothing for others."""
+    """A row counts as confirmed when all replicas have it; redis promises nothing for others."""
 
     def call(self, *words):
         self.open(6379)
@@ -179,7 +180,7 @@ class Redis(Lines):
 
     def ask(self, n):
         self.call("SADD", "rows", n)
-        return self.call("WAIT", 2, 200) == 2
+        return self.call("WAIT", self.replicas, 200) == self.replicas
 
     def all(self):
         return {int(r) for r in self.call("SMEMBERS", "rows")}

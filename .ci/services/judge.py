@@ -21,7 +21,11 @@ class Fault:
         self.stops = stops  # resources that the fault itself ends; None = all on the victim
 
     def fences(self):
-        return self.kind in ("power-off", "cable")
+        return self.kind in ("power-off", "peer-off", "cable")
+
+    def strikes(self, node: str) -> bool:
+        """Whether services have to stop and start on a machine."""
+        return node == self.victim or self.kind == "quorum"
 
 
 class State:
@@ -119,10 +123,10 @@ def needless(records, service, fault):
             starts[key] -= 1  # it has to be tried again
         if how != "begins":
             continue
-        if what in ("stop", "demote") and (node != fault.victim or fault.stops is not None and resource not in fault.stops):
+        if what in ("stop", "demote") and (not fault.strikes(node) or fault.stops is not None and resource not in fault.stops):
             found.append(("restart", f"{at}: {what} of {resource}"))
         if what in ("start", "promote", "migrate_from"):
             starts[key] = starts.get(key, 0) + 1
-            if starts[key] > 1 or not alone and node != fault.victim:
+            if starts[key] > 1 or not alone and not fault.strikes(node):
                 found.append(("restart", f"{at}: {what} of {resource}, needlessly or again"))
     return found

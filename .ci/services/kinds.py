@@ -21,8 +21,9 @@ class Service:
     prepare = ""      # shell text: at each boot of a machine
     returns = False   # whether it goes back to where it was moved from; agents say so by their promotion scores
     systemd = False   # whether a systemd boots the machine
-    faults = ("kill", "power-off", "cable", "standby", "move", "restart", "crash")
+    faults = ("kill", "power-off", "cable", "standby", "move", "restart", "crash", "quorum")
     quick = ()        # of them, those of the short form; none = the service is not in it
+    pair_faults = ("peer-off", "power-off")  # on two machines with a slow fence device
 
     def disks(self, lab):
         """Fills the machines' disks before the first boot."""
@@ -88,10 +89,10 @@ class PostgreSQL(Service):
         self.bin = "/usr/lib/postgresql/" + max(os.listdir("/usr/lib/postgresql"), key=int) + "/bin"
         self.text = f"""primitive pg ocf:noted:pgsql \\
   params pgctl={self.bin}/pg_ctl psql=/usr/bin/psql pgdata={self.data} config={self.data}/postgresql.conf socketdir=/run/postgresql logfile=/var/log/postgresql/pg.log \\
-  rep_mode=sync node_list="n1 n2 n3" master_ip={ADDRESS} restart_on_promote=false stop_escalate=10 primary_conninfo_opt="keepalives_idle=60 keepalives_interval=5 keepalives_count=5" xlog_check_count=1 \\
+  rep_mode=sync node_list="@NODES@" master_ip={ADDRESS} restart_on_promote=false stop_escalate=10 primary_conninfo_opt="keepalives_idle=60 keepalives_interval=5 keepalives_count=5" xlog_check_count=1 \\
   op start timeout=60s op stop timeout=60s op promote timeout=60s op demote timeout=60s op notify timeout=60s \\
   op monitor timeout=60s interval=2s op monitor timeout=60s interval=3s role=Promoted
-clone pgc pg meta promotable=true promoted-max=1 clone-max=3 notify=true
+clone pgc pg meta promotable=true promoted-max=1 clone-max=@SIZE@ notify=true
 primitive pgip ocf:noted:IPaddr2 params ip={ADDRESS} cidr_netmask=24 nic=eth0 op monitor interval=10s timeout=20s
 colocation pgip-with inf: pgip pgc:Promoted
 order pgip-up Mandatory: pgc:promote pgip:start symmetrical=false
@@ -216,7 +217,7 @@ class MariaDB(MySQL):
     order = ((("promote", "my"), ("start", "myip")), (("demote", "my"), ("stop", "myip")))
     main, moved, killed = "myip", "myip", ("my", "myip")
     # Without "move": the agent chooses one machine, by its data, and where that is banned none is promoted.
-    faults = ("kill", "power-off", "cable", "standby", "restart", "crash")
+    faults = ("kill", "power-off", "cable", "standby", "restart", "crash", "quorum")
     # One replica has each row before it is confirmed; what a promoted one had alone when it was lost is taken back when it is there again.
     settings = """server_id=@NUMBER@
 log-bin=bin
@@ -229,7 +230,7 @@ rpl_semi_sync_master_wait_point=AFTER_SYNC
 rpl_semi_sync_master_timeout=3600000
 init-rpl-role=SLAVE"""
     text = f"""primitive my ocf:noted:mariadb params binary=/usr/sbin/mariadbd config=/etc/mysql/lab.cnf pid=/run/mysqld/mysqld.pid socket=/run/mysqld/mysqld.sock \\
-  node_list="n1 n2 n3" replication_user=repl replication_passwd=rp test_user=root test_table=mysql.user \\
+  node_list="@NODES@" replication_user=repl replication_passwd=rp test_user=root test_table=mysql.user \\
   op start timeout=120s op stop timeout=120s op promote timeout=120s op demote timeout=120s op notify timeout=90s \\
   op monitor interval=2s role=Promoted timeout=30s op monitor interval=5s role=Unpromoted timeout=30s
 clone myc my meta promotable=true notify=true
@@ -251,16 +252,16 @@ innodb_autoinc_lock_mode=2
 wsrep_on=ON
 wsrep_provider=/usr/lib/galera/libgalera_smm.so
 wsrep_cluster_name=lab
-wsrep_cluster_address=gcomm://n1,n2,n3
+wsrep_cluster_address=gcomm://@NODE_LIST@
 wsrep_node_name=@NODE@
 wsrep_node_address=10.77.0.@NUMBER@
 wsrep_sst_method=rsync
 wsrep_provider_options=gcache.size=32M"""
     text = f"""primitive gal ocf:noted:galera params binary=/usr/bin/mysqld_safe config=/etc/mysql/lab.cnf pid=/run/mysqld/mysqld.pid socket=/run/mysqld/mysqld.sock \\
-  wsrep_cluster_address="gcomm://n1,n2,n3" \\
+  wsrep_cluster_address="gcomm://@NODE_LIST@" two_node_mode=@PAIR@ \\
   op start timeout=120s op stop timeout=120s op promote timeout=300s op demote timeout=120s \\
   op monitor interval=2s role=Promoted timeout=30s op monitor interval=5s role=Unpromoted timeout=30s
-clone galc gal meta promotable=true promoted-max=3
+clone galc gal meta promotable=true promoted-max=@SIZE@
 primitive galip ocf:noted:IPaddr2 params ip={ADDRESS} cidr_netmask=24 nic=eth0 op monitor interval=10s timeout=20s
 colocation galip-with inf: galip galc:Promoted
 order galip-after Mandatory: galc:promote galip:start
@@ -313,7 +314,7 @@ class Slow(Service):
     exclusive, promotable, clones = ("dep", "vm"), {"sl": 1}, ("sl",)
     order = both("sl", "promote", "dep")
     main, moved = "dep", "vm"
-    faults = ("power-off", "standby", "move", "restart", "crash")
+    faults = ("power-off", "standby", "move", "restart", "crash", "quorum")
     quick = ("move", "crash")
     text = """primitive sl ocf:noted:Slow op monitor interval=10s role=Promoted op monitor interval=11s role=Unpromoted
 clone slc sl meta promotable=true notify=true

@@ -1,4 +1,4 @@
-"""Three machines of namespaces, each with processes, network and a disk of its own, a cable and a power switch."""
+"""Two or three machines of namespaces, each with processes, network and a disk of its own, a cable and a power switch."""
 import os, shutil, socket, subprocess, sys, threading, time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -136,7 +136,8 @@ link set eth0 up
 class Lab:
     """The caller is in network, mount and process namespaces of its own; they end with it."""
 
-    def __init__(self, folder, binaries):
+    def __init__(self, folder: str, binaries: str, size: int, fence_seconds: float) -> None:
+        self.fence_seconds = fence_seconds  # how long the power switch takes to switch a machine off
         self.dir, self.systemd, self.recovered = folder, False, lambda victim: True
         common = f"{folder}/common"
         os.makedirs(f"{common}/fence")
@@ -156,7 +157,7 @@ class Lab:
         run("losetup", "-d", loop)
         os.symlink(loop, f"{folder}/shared-disk")
         run("ip", "-batch", "-", input=f"link set lo up\nlink add br0 type bridge\nlink set br0 up\naddr add {CLIENT}/24 dev br0\n")
-        self.nodes = {n: Machine(self, n) for n in NODES}
+        self.nodes = {n: Machine(self, n) for n in list(NODES)[:size]}
         for n in self.nodes:
             self.install(n, binaries)
         self.door = socket.socket(socket.AF_UNIX)
@@ -227,6 +228,7 @@ class Lab:
             return "on" if m.outer else "off"
         if what in ("off", "reboot"):
             self.note(node, "fence", what)
+            time.sleep(self.fence_seconds)
             m.off()
         if what in ("on", "reboot"):
             threading.Thread(target=self.boot, args=(m,), daemon=True).start()
@@ -249,11 +251,18 @@ class Lab:
         for m in others:
             token = self.patient(lambda: first.run("crm", "cluster", "token", "create", m.name), 20).strip()
             self.patient(lambda: m.run("crm", "cluster", "join", token, "--node", m.name, "--link", f"lan={NODES[m.name]}"), 20)
-        self.configure("primitive power stonith:fence_lab params socket=/lab/power pcmk_host_list=\"n1 n2 n3\" op monitor interval=60s\n")
+        self.configure("primitive power stonith:fence_lab params socket=/lab/power pcmk_host_list=\"@NODES@\" op monitor interval=60s\n")
+
+    def fill(self, text: str) -> str:
+        """Puts the names and the number of the machines into a configuration."""
+        for mark, value in (("@NODES@", " ".join(self.nodes)), ("@NODE_LIST@", ",".join(self.nodes)),
+                            ("@SIZE@", str(len(self.nodes))), ("@PAIR@", str(len(self.nodes) == 2).lower())):
+            text = text.replace(mark, value)
+        return text
 
     def configure(self, text, how="update"):
         with open(f"{self.dir}/common/site.crm", "w") as f:
-            f.write(text)
+            f.write(self.fill(text))
         return self.any().run("crm", "configure", "load", how, "/lab/site.crm")
 
     def any(self, but=""):

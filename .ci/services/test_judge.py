@@ -49,6 +49,15 @@ class Judge(unittest.TestCase):
         self.assertEqual(self.kinds(UP + "n2 - fence reboot\n", "power-off"), ["fencing"])
         self.assertEqual(self.kinds(UP + "n1 - fence reboot\n", "standby"), ["fencing"])
 
+    def test_quorum(self) -> None:
+        self.assertEqual(self.kinds(UP + DOWN + UP, "quorum", victim="n2"), [])
+        self.assertEqual(self.kinds(UP + DOWN + UP + DOWN + UP, "quorum"), ["restart"])
+        self.assertEqual(self.kinds(UP + DOWN + "n1 - fence reboot\n", "quorum"), ["fencing"])
+
+    def test_peer(self) -> None:
+        self.assertEqual(self.kinds(UP + "n2 - fence reboot\n", "peer-off", victim="n2"), [])
+        self.assertEqual(self.kinds(UP + "n2 - fence reboot\n" + DOWN + UP, "peer-off", victim="n2"), ["restart"])
+
     def test_migration(self):
         up = "n1 vm start begins\nn1 vm start 0\n"
         move = "n1 vm migrate_to begins\nn1 vm migrate_to 0\nn2 vm migrate_from begins\nn2 vm migrate_from 0\nn1 vm stop begins\nn1 vm stop 0\n"
