@@ -64,6 +64,8 @@ type Config struct {
 	SharedDisk bool
 	// Resumes says that the process before this one ended less than ResumeWithin ago, in this boot, and was Resumable then.
 	Resumes bool
+	// Restarted says that an earlier process of this node has run in this boot.
+	Restarted bool
 	// WatchRunner says that Output.PingRunner is answered.
 	WatchRunner bool
 	// Backlog is what Node.Backlog returned last in an earlier process of this boot.
@@ -177,6 +179,7 @@ type Node struct {
 	own    ownAttributes
 	keep   keeping
 	runner runnerWatch
+	leases ticketLeases
 
 	now  membership.Instant
 	wall time.Time
@@ -264,6 +267,7 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 	n.fences.init(n)
 	n.self.init(n)
 	n.own.init(n)
+	n.leases.n = n
 	n.runner = runnerWatch{n: n, answered: now, next: now}
 	return n, nil
 }
@@ -346,7 +350,12 @@ func (n *Node) NextTick() membership.Instant {
 	if t, ok := n.con.nextAsk(); ok {
 		next = min(next, t)
 	}
-	if n.leader != nil && n.votes.majority() && !n.votes.untold() { // else its time does not come; see work
+	leads := n.leader != nil && n.votes.majority() && !n.votes.untold()
+	if leads {
+		at, holds := n.leases.nextTick()
+		next, leads = min(next, at), !holds
+	}
+	if leads { // else its time does not come; see work
 		if at := n.leader.Deadline(); !at.IsZero() {
 			next = min(next, n.now.Add(max(0, at.Sub(n.wall))))
 		}
@@ -514,7 +523,7 @@ func (n *Node) work() {
 	n.votes.act()
 	// A leader that cannot hear a majority calls nobody lost: it is the one that is cut off, or starved, and
 	// is deposed if that lasts.
-	if n.leader != nil && n.votes.majority() && !n.votes.untold() {
+	if n.leader != nil && n.votes.majority() && !n.votes.untold() && !n.leases.revoke() {
 		n.leader.SetView(n.mem.view())
 		n.leader.Tick(time.Duration(n.now), n.wall, n.free() && n.fences.unclear() == 0)
 		n.ask(n.leader.Question())

@@ -4,13 +4,17 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
-// quarantineTroubles are the lines of a summary about nodes that are kept out for a while: they flap, or have just booted.
+// quarantineTroubles are the lines of a summary about nodes that are kept out for a while: they flap, have just booted, or cannot run agents.
 func quarantineTroubles(s *command.State, c *model.Cluster) (lines []string) {
 	for _, n := range c.Nodes {
+		if n.Online && cib.IsTrue(n.Attributes[cib.RunnerSilentAttribute]) {
+			lines = append(lines, fmt.Sprintf("the runner of %s does not answer: nothing is monitored, started or stopped there", n.Name))
+		}
 		if n.StartsFrom != 0 && n.Online {
 			lines = append(lines, fmt.Sprintf("%s has just booted and gets nothing to run until %s (node-start-delay); \"crm node online %s\" ends that now",
 				n.Name, time.Unix(n.StartsFrom, 0).Format(time.TimeOnly), n.Name))

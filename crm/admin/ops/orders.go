@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/cib"
 )
 
 // Target is the kind of thing that an order is given to.
@@ -97,8 +98,8 @@ type Request struct {
 	UntilReboot bool
 	// FenceAction is "off" or "reboot". Empty means what the cluster is configured to do.
 	FenceAction string
-	// Attribute and Value are what "set" gives a ticket. An empty value deletes the attribute.
-	Attribute, Value string
+	// Attributes are what "set" gives a ticket, all in one step. An empty value deletes the attribute.
+	Attributes []cib.Attr
 }
 
 // Result says what an order has done.

@@ -2,7 +2,6 @@ package ops
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"time"
 
@@ -26,55 +25,46 @@ func changeTicket(ctx context.Context, c admin.Cluster, r *Request) (*Result, er
 	if err != nil {
 		return nil, err
 	}
-	t, err := ChangedTicket(v.Document, r)
+	t, names, err := ChangedTicket(v.Document, r)
 	if err != nil {
 		return nil, err
 	}
-	return &Result{}, c.Propose(ctx, &command.Entry{Kind: command.KindTickets, Tickets: []cib.TicketState{t}})
+	e := &command.Entry{Kind: command.KindTickets, Tickets: []cib.TicketState{t}}
+	if len(names) > 0 && v.State != nil {
+		e = v.State.TicketEntry(&t, command.TicketUpdate{Names: names}, time.Now())
+	}
+	return &Result{}, c.Propose(ctx, e)
 }
 
-// ChangedTicket returns the state of a ticket after an order. Of one that is deleted, only the id is left.
-func ChangedTicket(doc *cib.Document, r *Request) (cib.TicketState, error) {
+// ChangedTicket returns the state of a ticket after an order, and the names of the attributes that the order writes.
+// Of a ticket that is deleted, only the id is left.
+func ChangedTicket(doc *cib.Document, r *Request) (t cib.TicketState, names []string, err error) {
 	name, err := r.only()
 	if err != nil {
-		return cib.TicketState{}, err
+		return t, nil, err
 	}
 	t, missing := FindTicket(doc, name)
+	var changes []cib.Attr
 	switch r.Order {
-	case "grant":
-		setTicketAttribute(&t, "granted", "true")
-	case "revoke":
-		setTicketAttribute(&t, "granted", "false")
-	case "standby":
-		setTicketAttribute(&t, "standby", "true")
-	case "activate":
-		setTicketAttribute(&t, "standby", "false")
+	case "grant", "revoke":
+		changes = []cib.Attr{{Name: "granted", Value: strconv.FormatBool(r.Order == "grant")}}
+	case "standby", "activate":
+		changes = []cib.Attr{{Name: "standby", Value: strconv.FormatBool(r.Order == "standby")}}
 	case "set":
-		if r.Attribute == "" {
-			return t, admin.Failf("bad-usage", "set needs the name of an attribute")
-		}
-		setTicketAttribute(&t, r.Attribute, r.Value)
+		changes = r.Attributes
 	case "delete":
-		return cib.TicketState{ID: name}, missing
+		return cib.TicketState{ID: name}, nil, missing
 	}
-	return t, nil
-}
-
-func setTicketAttribute(t *cib.TicketState, name, value string) {
-	switch name {
-	case "granted":
-		t.Granted = value
-		if cib.IsTrue(value) {
+	for _, a := range changes {
+		if a.Name == "" {
+			return t, nil, admin.Failf("bad-usage", "set needs the name of an attribute")
+		}
+		t.Set(a.Name, a.Value)
+		names = append(names, a.Name)
+		if a.Name == "granted" && cib.IsTrue(a.Value) {
 			t.LastGranted = strconv.FormatInt(time.Now().Unix(), 10)
-		}
-	case "standby":
-		t.Standby = value
-	case "last-granted":
-		t.LastGranted = value
-	default:
-		t.Extra = slices.DeleteFunc(slices.Clone(t.Extra), func(a cib.Attr) bool { return a.Name == name })
-		if value != "" {
-			t.Extra = append(t.Extra, cib.Attr{Name: name, Value: value})
+			names = append(names, "last-granted")
 		}
 	}
+	return t, names, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 )
 
 // mayOrder refuses who has no right to an order before he learns whether there is such an object. What permissions for elements allow is
@@ -57,7 +58,7 @@ func readOrder(r *http.Request) (*ops.Request, error) {
 		if err := read(r, &o); err != nil {
 			return nil, err
 		}
-		q.Target, q.Order, q.Names, q.Attribute, q.Value = ops.Ticket, o.Order, []string{o.Ticket}, o.Attribute, o.Value
+		q.Target, q.Order, q.Names, q.Attributes = ops.Ticket, o.Order, []string{o.Ticket}, []cib.Attr{{Name: o.Attribute, Value: o.Value}}
 	}
 	q.Message = strings.TrimSpace(q.Order + " " + q.Names[0] + " " + strings.TrimSpace(q.Node+" "+reason))
 	return q, nil

@@ -75,6 +75,8 @@ var Codes = []Code{
 		[]string{"operation failed", "operation refused", "cancel run", "ended a run", "data of a resource"}},
 	{"attribute-dropped", "A write to an attribute of this node was accepted while no leader answered, and may not reach the cluster.", "Agents write their attributes again with the next monitor. Repeat a write of your own if it still applies.",
 		[]string{"an attribute write", "attribute backlog"}},
+	{"ticket-expired", "A ticket that was granted with an expiry was not renewed in time, or not since the whole cluster was down.", "Look at the ticket manager, such as booth. Grant it by hand only if no other site holds it.",
+		[]string{"a ticket is revoked"}},
 	{"entry-refused", "An entry of the replicated log was not applied, mostly because something else had changed first.", "Whoever sent it was told. Act only if it keeps coming.", []string{"entry refused"}},
 	{"decision-failed", "The leader could not work out what to do. Services stay as they are, and failed ones are not recovered.", "Run `crm verify`, and take back the last change with `crm rollback`. `crm report` packs the input.", []string{"no decision"}},
 	{"decision-unkept", "The input of a decision was not stored or not removed. Only `crm explain --at` is affected.", "Look at the disk of /var/lib/quorate.", []string{"decisions came", "old decision", "decisions cannot be kept"}},

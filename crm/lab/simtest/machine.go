@@ -36,6 +36,7 @@ type machine struct {
 	boot      int  // counts starts of the machine
 	lives     int  // counts starts of the node process
 
+	startedIn int // the boot in which a process of it has started last
 	joinedIn  int // the boot in which a process of it has joined last
 	livesDark int // lives at the last blackout
 	proc      *process
@@ -214,14 +215,14 @@ func (m *machine) start() {
 	n, err := node.New(node.Config{
 		Name: m.name, NodeID: m.id, RaftID: m.raft, Incarnation: p.inc, Boot: m.bootID(),
 		Storage: log, State: state, Replica: settings, Known: m.known, KnownLinks: linkNames[:], Watchdog: w.power.watchdog(), SharedDisk: w.power.kind == fenceDisk,
-		Backlog: m.tools.backlog, WatchRunner: true,
+		Backlog: m.tools.backlog, WatchRunner: true, Restarted: m.startedIn == m.boot,
 		Resumes: m.resumable != 0 && w.now < m.resumable+node.ResumeWithin,
 	}, 0, p.wall())
 	if err != nil {
 		w.violate("contract", "%s: start: %v", m.name, err)
 		return
 	}
-	p.n = n
+	p.n, m.startedIn = n, m.boot
 	m.proc = p
 	w.tell("%s process %d starts, incarnation %x", m.name, m.lives, uint64(p.inc))
 	p.input(func() {

@@ -31,7 +31,7 @@
 // What is simulated more kindly than the world is: streams do not lose messages but by breaking, agents do not lie,
 // the power switch lies only where it can be asked, and at least one
 // disk, of those that are asked, still has all that was synced.
-// Tickets and audit logs of runners are not in it.
+// Audit logs of runners are not in it.
 package simtest
 
 import (

@@ -506,7 +506,7 @@ func (m *Member) Tick(now time.Duration, wall time.Time, free bool) {
 	m.soloLast, m.soloNext, m.quiet = now, now+doubling(m.soloFailures+1, soloInterval, longestPause), false
 	m.calls = max(m.calls, m.newestCall())
 	m.keeps = m.Keeps(now)
-	m.asked = &Question{State: m.arrivals.forget(m.onlyOwn(m.withOutbox()), m.cfg.Node, now), Now: wall}
+	m.asked = &Question{State: m.arrivals.forget(m.onlyOwn(m.withOutbox().WithoutExpiredTickets(wall)), m.cfg.Node, now), Now: wall}
 	m.question = m.asked
 }
 

@@ -2,7 +2,6 @@ package command
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -226,30 +225,4 @@ func (n *State) definesRemote(name string) bool {
 		return false
 	}
 	return walk(n.Document.Config.Resources)
-}
-
-func (n *State) tickets(list []cib.TicketState, out *Outcome) error {
-	tickets := slices.Clone(n.Document.Status.Tickets)
-	for _, t := range list {
-		if t.ID == "" {
-			return fmt.Errorf("ticket without a name")
-		}
-		i := slices.IndexFunc(tickets, func(x cib.TicketState) bool { return x.ID == t.ID })
-		if n.Feature >= Level2 && t.Forgotten() {
-			if i >= 0 {
-				tickets = slices.Delete(tickets, i, i+1)
-			}
-			continue
-		}
-		if i < 0 {
-			tickets = append(tickets, t)
-			continue
-		}
-		tickets[i] = t
-	}
-	d := *n.Document
-	d.Status.Tickets = tickets
-	n.Document = &d
-	out.DecisionNeeded = true
-	return nil
 }

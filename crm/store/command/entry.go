@@ -94,6 +94,7 @@ type Entry struct {
 	Recovery     *Recovery         `cbor:"81,keyasint,omitempty" level:"4"`
 	Divergence   *Divergence       `cbor:"82,keyasint,omitempty" level:"4"`
 	MemberRename *MemberRename     `cbor:"90,keyasint,omitempty" level:"2"`
+	TicketUpdate *TicketUpdate     `cbor:"111,keyasint,omitempty" level:"4"` // goes with Tickets
 
 	ConfirmStopped *ConfirmStopped `cbor:"70,keyasint,omitempty" level:"4"`
 }

@@ -133,7 +133,7 @@ var Kinds = []KindInfo{
 			}
 			return out
 		},
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.tickets(e.Tickets, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.tickets(e, out) },
 		audit: func(e *Entry, data map[string]any) {
 			var names []string
 			for _, t := range e.Tickets {

@@ -14,8 +14,35 @@ import (
 
 // ticketOptions are the options of crm_ticket.
 type ticketOptions struct {
-	what, id, attribute, value, fallback string
-	force, hasValue, dflt                bool
+	what, id, attribute, fallback string
+	force, dflt                   bool
+	// changes are the attributes to write, in order. name and value are the halves of a pair of -S and -v that lacks the other.
+	changes     []cib.Attr
+	name, value *string
+}
+
+// change returns the handler of an option that writes an attribute.
+func (o *ticketOptions) change(name, value string) func(string) error {
+	return func(string) error {
+		o.what, o.changes = "set", append(o.changes, cib.Attr{Name: name, Value: value})
+		return nil
+	}
+}
+
+// half returns the handler of -S or -v. They make a pair in either order.
+func (o *ticketOptions) half(part **string) func(string) error {
+	return func(s string) error {
+		if part == &o.name && o.name != nil {
+			return fmt.Errorf("the attribute %s has no value: give one with -v", *o.name)
+		}
+		*part = &s
+		if o.name == nil || o.value == nil {
+			return nil
+		}
+		write := o.change(*o.name, *o.value)
+		o.name, o.value = nil, nil
+		return write("")
+	}
 }
 
 // crmTicket is crm_ticket: tickets of clusters at several sites.
@@ -31,15 +58,15 @@ func crmTicket(stdio IO, args []string) int {
 		{short: 'w', long: "raw", help: "ids of tickets", set: do("raw")},
 		{short: 'q', long: "query-xml", help: "tickets as XML", set: do("xml")},
 		{short: 'c', long: "constraints", help: "constraints that name the ticket", set: do("constraints")},
-		{short: 'g', long: "grant", help: "grant the ticket to this site", set: do("grant")},
-		{short: 'r', long: "revoke", help: "revoke the ticket", set: do("revoke")},
-		{short: 's', long: "standby", help: "make the ticket standby", set: do("standby")},
-		{short: 'a', long: "activate", help: "end the standby", set: do("activate")},
+		{short: 'g', long: "grant", help: "grant the ticket to this site", set: o.change("granted", "true")},
+		{short: 'r', long: "revoke", help: "revoke the ticket", set: o.change("granted", "false")},
+		{short: 's', long: "standby", help: "make the ticket standby", set: o.change("standby", "true")},
+		{short: 'a', long: "activate", help: "end the standby", set: o.change("standby", "false")},
 		{short: 'C', long: "cleanup", help: "forget all that is known of the ticket", set: do("cleanup")},
 		{short: 'G', long: "get-attr", value: true, arg: "NAME", help: "show an attribute", set: do("get")},
-		{short: 'S', long: "set-attr", value: true, arg: "NAME", help: "set an attribute to the value of -v", set: do("set")},
-		{short: 'D', long: "delete-attr", value: true, arg: "NAME", help: "delete an attribute", set: do("delete")},
-		{short: 'v', long: "attr-value", value: true, arg: "VALUE", help: "the value", set: func(s string) error { o.value, o.hasValue = s, true; return nil }},
+		{short: 'S', long: "set-attr", value: true, arg: "NAME", help: "set an attribute to the value of -v; all changes of one call are made in one step", set: o.half(&o.name)},
+		{short: 'D', long: "delete-attr", value: true, arg: "NAME", help: "delete an attribute", set: func(s string) error { return o.change(s, "")(s) }},
+		{short: 'v', long: "attr-value", value: true, arg: "VALUE", help: "the value", set: o.half(&o.value)},
 		{short: 'd', long: "default", value: true, arg: "VALUE", help: "what -G shows without a value", set: func(s string) error { o.fallback, o.dflt = s, true; return nil }},
 		{short: 't', long: "ticket", value: true, arg: "ID", help: "the ticket", set: text(&o.id)},
 		{short: 'f', long: "force", help: "do what may stop resources", set: flag(&o.force)},
@@ -53,8 +80,10 @@ func crmTicket(stdio IO, args []string) int {
 		return f.fail(exitUsage, "unexpected argument %q; see crm_ticket --help", rest[0])
 	case o.id == "" && !reading:
 		return f.fail(exitUsage, "Must supply ticket ID with -t")
-	case o.what == "set" && !o.hasValue:
+	case o.name != nil:
 		return f.fail(exitUsage, "Must supply attribute value with -v")
+	case o.what != "set" && len(o.changes) > 0:
+		return f.fail(exitUsage, "a ticket cannot be changed and shown or cleaned up in one call")
 	}
 	if err := o.run(f, reading); err != nil {
 		return f.failed(err)
@@ -98,11 +127,11 @@ func (o *ticketOptions) run(f *frame, reading bool) error {
 		}
 		return nil
 	case "get":
-		value, ok := ticketAttribute(&t, o.attribute)
+		value := t.Get(o.attribute)
 		switch {
-		case !ok && o.dflt:
+		case value == "" && o.dflt:
 			value = o.fallback
-		case !ok:
+		case value == "":
 			return coded(exitNoSuch, "ticket %s: %w", o.id, errNotSet)
 		}
 		fmt.Fprintln(f.io.Out, value)
@@ -114,7 +143,7 @@ func (o *ticketOptions) run(f *frame, reading bool) error {
 	}
 	if c.client != nil {
 		_, err = c.order(*r)
-	} else if t, err = ops.ChangedTicket(c.doc, r); err == nil {
+	} else if t, _, err = ops.ChangedTicket(c.doc, r); err == nil {
 		err = c.editStatus(func(_ *cib.Document, ed *cib.Editor) error {
 			list := slices.Clone(ed.Document().Status.Tickets)
 			switch {
@@ -137,31 +166,23 @@ func (o *ticketOptions) run(f *frame, reading bool) error {
 
 // request is the order that the command stands for. What may stop resources, or run them twice, needs --force.
 func (o *ticketOptions) request(t *cib.TicketState) (*ops.Request, error) {
-	revoking := o.what == "revoke" || o.what == "cleanup" && cib.IsTrue(t.Granted) || o.attribute == "granted" && (o.what == "delete" || o.what == "set" && !cib.IsTrue(o.value))
-	granting := o.what == "grant" || o.attribute == "granted" && o.what == "set" && cib.IsTrue(o.value)
+	revoking, granting := o.what == "cleanup" && cib.IsTrue(t.Granted), false
+	for _, a := range o.changes {
+		if a.Name == "granted" {
+			revoking, granting = !cib.IsTrue(a.Value), cib.IsTrue(a.Value)
+		}
+	}
 	switch {
 	case revoking && !o.force:
 		return nil, coded(exitNoPermission, "Ticket modification not allowed: revoking '%s' can trigger the loss-policy of what depends on it; make it standby first (--standby), or say --force", o.id)
 	case granting && !o.force:
 		return nil, coded(exitNoPermission, "Ticket modification not allowed: this tool cannot know whether '%s' is granted to another site; check that it is not, and say --force", o.id)
 	}
-	r := &ops.Request{Target: ops.Ticket, Order: o.what, Names: []string{o.id}, Attribute: o.attribute, Value: o.value}
-	switch o.what {
-	case "delete":
-		r.Order, r.Value = "set", ""
-	case "cleanup":
+	r := &ops.Request{Target: ops.Ticket, Order: o.what, Names: []string{o.id}, Attributes: o.changes}
+	if o.what == "cleanup" {
 		r.Order = "delete"
 	}
 	return r, nil
-}
-
-func ticketAttribute(t *cib.TicketState, name string) (string, bool) {
-	for _, a := range ticketAttributes(t) {
-		if a.Name == name {
-			return a.Value, true
-		}
-	}
-	return "", false
 }
 
 func ticketAttributes(t *cib.TicketState) (list []cib.Attr) {
@@ -183,6 +204,9 @@ func (o *ticketOptions) show(f *frame, c *cluster, tickets []cib.TicketState) {
 				e.Set(a.Name, a.Value)
 			}
 			root.Add(e)
+		}
+		if o.id != "" { // booth looks at the root element
+			root = root.Children[0]
 		}
 		fmt.Fprint(f.io.Out, root)
 		return
