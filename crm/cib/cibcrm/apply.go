@@ -29,7 +29,8 @@ type Editor struct {
 	// Provider returns the provider of an OCF agent that was named without one; nil = heartbeat.
 	Provider func(agent string) string
 
-	ids idSet
+	ids   idSet
+	index index
 }
 
 // NewEditor begins to edit c.
@@ -80,7 +81,7 @@ func (e *Editor) Apply(st *Statement, mode Mode) error {
 		return applyList(e, st, mode, &e.Config.Roles, func(t *cib.ACLRole) string { return t.ID }, r, func(t *cib.ACLRole) { t.Comments = st.Comments })
 	case st.Target != nil:
 		for _, role := range st.Target.Roles {
-			if !slices.Contains(cib.ShippedRoles, role) && !slices.ContainsFunc(e.Config.Roles, func(r cib.ACLRole) bool { return r.ID == role }) {
+			if !slices.Contains(cib.ShippedRoles, role) && e.roleAt(role) < 0 {
 				return e.problem(st, "there is no role %q", role)
 			}
 		}
@@ -105,16 +106,16 @@ func (e *Editor) Apply(st *Statement, mode Mode) error {
 func (e *Editor) existing(st *Statement) (cib.Object, []string) {
 	switch {
 	case st.Node != nil:
-		if at := slices.IndexFunc(e.Config.Nodes, func(n cib.Node) bool { return n.Name == st.ID }); at >= 0 {
+		if at := e.nodeAt(st.ID); at >= 0 {
 			n := &e.Config.Nodes[at]
 			return cib.Object{Node: n}, n.Comments
 		}
 	case st.Resource != nil:
-		if r, _, ok := Find(e.Config, st.ID); ok {
+		if r, _, ok := e.find(st.ID); ok {
 			return cib.Object{Resource: r}, r.Comments
 		}
 	case st.Constraint != nil:
-		if at := slices.IndexFunc(e.Config.Constraints, func(c cib.Constraint) bool { return c.ID == st.ID }); at >= 0 {
+		if at := e.constraintAt(st.ID); at >= 0 {
 			c := &e.Config.Constraints[at]
 			return cib.Object{Constraint: c}, c.Comments
 		}
@@ -124,12 +125,12 @@ func (e *Editor) existing(st *Statement) (cib.Object, []string) {
 			return cib.Object{Set: &list[at]}, list[at].Comments
 		}
 	case st.Role != nil:
-		if at := slices.IndexFunc(e.Config.Roles, func(r cib.ACLRole) bool { return r.ID == st.ID }); at >= 0 {
+		if at := e.roleAt(st.ID); at >= 0 {
 			r := &e.Config.Roles[at]
 			return cib.Object{Role: r}, r.Comments
 		}
 	case st.Alert != nil:
-		if at := slices.IndexFunc(e.Config.Alerts, func(a cib.Alert) bool { return a.ID == st.ID }); at >= 0 {
+		if at := e.alertAt(st.ID); at >= 0 {
 			a := &e.Config.Alerts[at]
 			return cib.Object{Alert: a}, a.Comments
 		}
@@ -145,14 +146,12 @@ func (e *Editor) sets(keyword string) *[]cib.AttributeSet {
 // applyList adds or replaces an element of a list of objects.
 func applyList[T any](e *Editor, st *Statement, mode Mode, list *[]T, id func(*T) string, v T, comment func(*T)) error {
 	comment(&v)
-	for i := range *list {
-		if id(&(*list)[i]) == st.ID {
-			if mode == Create {
-				return e.problem(st, "it exists already")
-			}
-			(*list)[i] = v
-			return nil
+	if at := position(e, list, id, st.ID); at >= 0 {
+		if mode == Create {
+			return e.problem(st, "it exists already")
 		}
+		(*list)[at] = v
+		return nil
 	}
 	if e.ids[st.ID] && mode == Create {
 		return e.problem(st, "the id %s is taken", st.ID)
@@ -165,7 +164,7 @@ func applyList[T any](e *Editor, st *Statement, mode Mode, list *[]T, id func(*T
 func (e *Editor) applyNode(st *Statement, mode Mode) error {
 	n := *st.Node
 	n.Comments = st.Comments
-	at := slices.IndexFunc(e.Config.Nodes, func(x cib.Node) bool { return x.Name == n.Name })
+	at := e.nodeAt(n.Name)
 	if at >= 0 {
 		old := &e.Config.Nodes[at]
 		if n.ID == "" {
@@ -275,7 +274,7 @@ func Find(c *cib.Configuration, id string) (r, parent *cib.Resource, ok bool) {
 }
 
 func (e *Editor) applyResource(st *Statement, mode Mode) error {
-	old, _, exists := Find(e.Config, st.ID)
+	old, _, exists := e.find(st.ID)
 	if exists && mode == Create {
 		return e.problem(st, "a resource of that name exists already")
 	}
@@ -288,7 +287,7 @@ func (e *Editor) applyResource(st *Statement, mode Mode) error {
 	r := *st.Resource
 	r.Comments = st.Comments
 	if r.Template != "" {
-		if t, _, ok := Find(e.Config, r.Template); !ok || t.Kind != cib.Template {
+		if t, _, ok := e.find(r.Template); !ok || t.Kind != cib.Template {
 			return e.problem(st, "there is no template %q", r.Template)
 		}
 	}
@@ -313,8 +312,8 @@ func (e *Editor) applyResource(st *Statement, mode Mode) error {
 	for _, m := range members {
 		if old == nil || !slices.Contains(old.Members, m) {
 			e.Retarget(m.ID, r.ID)
+			e.detach(m)
 		}
-		e.detach(m)
 	}
 	if exists {
 		var freed []*cib.Resource
@@ -325,12 +324,16 @@ func (e *Editor) applyResource(st *Statement, mode Mode) error {
 		}
 		r.Members = members
 		*old = r
+		e.place(old, members...)
+		e.place(nil, freed...)
 		if len(freed) > 0 {
 			e.Config.Resources = append(e.Config.Resources, freed...)
 		}
 		return nil
 	}
 	r.Members = members
+	e.place(nil, &r)
+	e.place(&r, members...)
 	e.Config.Resources = append(e.Config.Resources, &r)
 	return nil
 }
@@ -339,7 +342,7 @@ func (e *Editor) applyResource(st *Statement, mode Mode) error {
 func (e *Editor) members(st *Statement, r, old *cib.Resource) ([]*cib.Resource, error) {
 	var out []*cib.Resource
 	for _, id := range st.Nested {
-		m, parent, ok := Find(e.Config, id)
+		m, parent, ok := e.find(id)
 		switch {
 		case !ok:
 			return nil, e.problem(st, "there is no resource %q", id)
@@ -355,15 +358,10 @@ func (e *Editor) members(st *Statement, r, old *cib.Resource) ([]*cib.Resource, 
 	return out, nil
 }
 
-// detach takes a resource out of the top level list.
-func (e *Editor) detach(m *cib.Resource) {
-	e.Config.Resources = slices.DeleteFunc(e.Config.Resources, func(x *cib.Resource) bool { return x == m })
-}
-
 // Retarget makes the constraints on one resource constraints on another: where a resource goes into a group,
 // what was said of it holds for the group, as the field's shell does it.
 func (e *Editor) Retarget(from, to string) {
-	for i := range e.Config.Constraints {
+	for _, i := range e.constraintsAbout(from) {
 		c := &e.Config.Constraints[i]
 		changed := false
 		for _, ref := range []*string{&c.Resource, &c.With, &c.First, &c.Then} {
@@ -386,6 +384,7 @@ func (e *Editor) Retarget(from, to string) {
 			changed = true
 		}
 		if changed {
+			e.index.about[to] = append(e.index.about[to], i)
 			e.Notes = append(e.Notes, fmt.Sprintf("%s %s is about %s now instead of %s", constraintKeyword[c.Kind], c.ID, to, from))
 		}
 	}
@@ -395,7 +394,7 @@ func (e *Editor) Retarget(from, to string) {
 // is written: it may be defined later, and a check of the whole configuration finds it.
 func (e *Editor) references(r *cib.Resource) {
 	if ref := r.Operations.IDRef; ref != "" {
-		if o, _, ok := Find(e.Config, ref); ok {
+		if o, _, ok := e.find(ref); ok {
 			if o.Operations.ID == "" {
 				o.Operations.ID = e.ids.fresh(o.ID + "-operations")
 			}
@@ -434,21 +433,20 @@ func setsOf(r *cib.Resource, kind string) []cib.AttributeSet {
 
 // setReference resolves a reference to a block: its id, or the id of a resource that has such a block.
 func (e *Editor) setReference(ref, kind string) string {
-	found := ref
-	e.eachResource(func(r *cib.Resource) {
+	if r, _, ok := e.find(ref); ok {
 		for _, s := range setsOf(r, kind) {
-			if r.ID == ref && found == ref && s.ID != "" {
-				found = s.ID
+			if s.ID != "" {
+				return s.ID
 			}
 		}
-	})
-	return found
+	}
+	return ref
 }
 
 func (e *Editor) applyConstraint(st *Statement, mode Mode) error {
 	c := *st.Constraint
 	c.Comments = st.Comments
-	at := slices.IndexFunc(e.Config.Constraints, func(x cib.Constraint) bool { return x.ID == c.ID })
+	at := e.constraintAt(c.ID)
 	switch {
 	case at >= 0 && mode == Create:
 		return e.problem(st, "a constraint of that name exists already")
@@ -485,18 +483,20 @@ func (e *Editor) applyConstraint(st *Statement, mode Mode) error {
 	if at >= 0 {
 		e.Config.Constraints[at] = c
 	} else {
+		at = len(e.Config.Constraints)
 		e.Config.Constraints = append(e.Config.Constraints, c)
 	}
+	e.indexConstraint(at)
 	return nil
 }
 
 // ruleReference resolves a reference to a rule: its id, or the id of a constraint with a rule.
 func (e *Editor) ruleReference(ref string) string {
-	for i := range e.Config.Constraints {
-		c := &e.Config.Constraints[i]
-		for j := range c.Rules {
-			if c.ID == ref && c.Rules[j].ID != "" {
-				return c.Rules[j].ID
+	if at := e.constraintAt(ref); at >= 0 {
+		rules := e.Config.Constraints[at].Rules
+		for i := range rules {
+			if rules[i].ID != "" {
+				return rules[i].ID
 			}
 		}
 	}
@@ -556,7 +556,7 @@ func (e *Editor) applyTopology(st *Statement, mode Mode) error {
 	var out []cib.FencingLevel
 	for _, l := range st.Levels {
 		for _, d := range l.Devices {
-			if r, _, ok := Find(e.Config, d); !ok || !strings.EqualFold(r.Class, "stonith") && r.Template == "" {
+			if r, _, ok := e.find(d); !ok || !strings.EqualFold(r.Class, "stonith") && r.Template == "" {
 				return e.problem(st, "there is no fencing device %q", d)
 			}
 		}
@@ -588,7 +588,7 @@ func (e *Editor) applyTopology(st *Statement, mode Mode) error {
 
 func (e *Editor) applyAlert(st *Statement, mode Mode) error {
 	a := *st.Alert
-	if at := slices.IndexFunc(e.Config.Alerts, func(x cib.Alert) bool { return x.ID == a.ID }); at >= 0 && mode == Update {
+	if at := e.alertAt(a.ID); at >= 0 && mode == Update {
 		old := e.Config.Alerts[at]
 		free := idsOf(&cib.Configuration{Alerts: []cib.Alert{old}})
 		for id := range free {
@@ -617,7 +617,7 @@ func (e *Editor) applyAlert(st *Statement, mode Mode) error {
 
 func (e *Editor) applyMonitor(st *Statement) error {
 	m := st.Monitor
-	r, _, ok := Find(e.Config, m.Resource)
+	r, _, ok := e.find(m.Resource)
 	if !ok || r.Kind != cib.Primitive {
 		return e.problem(st, "there is no primitive %q", m.Resource)
 	}

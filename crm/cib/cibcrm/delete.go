@@ -19,6 +19,7 @@ func (e *MissingError) Error() string { return fmt.Sprintf("object %s does not e
 // reference. Constraints on a deleted group or clone become constraints on its first member where that stays.
 // On an error nothing is changed.
 func (e *Editor) Delete(ids ...string) error {
+	defer e.Reindex()
 	c := e.Config
 	gone := make(map[string]bool, len(ids))
 	for _, id := range ids {
@@ -125,6 +126,7 @@ type Member struct {
 
 // ModifyGroup adds a primitive to a group or takes one out. On an error nothing is changed.
 func (e *Editor) ModifyGroup(m Member) error {
+	defer e.Reindex()
 	g, _, ok := Find(e.Config, m.Group)
 	if !ok || g.Kind != cib.Group {
 		return fmt.Errorf("there is no group %s", m.Group)

@@ -75,7 +75,9 @@ func (s *Shell) edit(ctx context.Context, f func(w *workArea) error) error {
 	}
 	before, dirty := w.doc.Config.Clone(), w.dirty
 	w.dirty = true
+	w.ed.Reindex() // f may change the document by itself
 	err = f(w)
+	w.ed.Reindex()
 	notes := w.ed.Notes
 	w.ed.Notes = nil
 	if err != nil {
@@ -90,7 +92,7 @@ func (s *Shell) edit(ctx context.Context, f func(w *workArea) error) error {
 	return nil
 }
 
-// editOne is edit for what changes all or nothing by itself: the work area is not copied for it.
+// editOne is edit for a statement, which changes all or nothing by itself: the work area is not copied for it.
 func (s *Shell) editOne(ctx context.Context, f func(w *workArea) error) error {
 	w, err := s.open(ctx)
 	if err != nil {
@@ -610,12 +612,7 @@ func (w *workArea) apply(text string, mode cibcrm.Mode) error {
 		return &errorList{errs}
 	}
 	cibcrm.Order(list)
-	for _, st := range list {
-		if err := w.ed.Apply(st, mode); err != nil {
-			return err
-		}
-	}
-	return nil
+	return w.ed.ApplyAll(list, mode)
 }
 
 func (s *Shell) cmdLoad(c *call) error {
@@ -700,12 +697,7 @@ func (w *workArea) load(data []byte, asXML bool) error {
 
 func (w *workArea) applyAll(list []*cibcrm.Statement) error {
 	cibcrm.Order(list)
-	for _, st := range list {
-		if err := w.ed.Apply(st, cibcrm.Update); err != nil {
-			return err
-		}
-	}
-	return nil
+	return w.ed.ApplyAll(list, cibcrm.Update)
 }
 
 // maxInput bounds a file that is read, in bytes.
