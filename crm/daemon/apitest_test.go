@@ -37,7 +37,7 @@ func TestLive_Apitest(t *testing.T) {
 	defer cancel()
 	program := filepath.Join(t.TempDir(), "apitest")
 	if out, err := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", program, "../../examples/apitest").CombinedOutput(); err != nil {
-		t.Skipf("skipped: the example cannot be built here: %v: %s", err, out)
+		t.Fatalf("build the example: %v: %s", err, out)
 	}
 	machines := make([]*machine, 3)
 	daemons := make([]*daemonProcess, 3)
