@@ -75,12 +75,13 @@ func main() {
 			},
 			{
 				Name: "measure", Usage: "take the figures of docs/performance.md; needs root", ArgsUsage: "[PART...]",
-				Description: "Example: quorate-lab measure --timing fast --document docs/performance.md\nParts: " + strings.Join(lab.Parts(), ", "),
+				Description: "Example: quorate-lab measure --peer --document docs/performance.md\nParts: " + strings.Join(lab.Parts(), ", "),
 				Flags: append(clusterFlags(),
-					&cli.IntFlag{Name: "times", Value: 10, Usage: "how often each figure is taken"},
-					&cli.BoolFlag{Name: "peer", Usage: "measure the corosync and Pacemaker installed here instead; --timing fast is a token of 300 ms"},
+					&cli.IntFlag{Name: "times", DefaultText: "10, and 3 in a comparison", Usage: "how often each figure is taken"},
+					&cli.BoolFlag{Name: "peer", Usage: "compare with the corosync and Pacemaker installed here; with a PART, measure these alone"},
+					&cli.StringFlag{Name: "release", Usage: "compare failover with the programs in this folder, such as bin/releases/COMMIT"},
 					&cli.DurationFlag{Name: "soak", Value: 10 * time.Minute, Usage: "how long the part soak takes; it is taken only when named"},
-					&cli.StringFlag{Name: "document", Usage: "file whose section of this profile is replaced"}),
+					&cli.StringFlag{Name: "document", Usage: "file whose section \"peer\", \"release\" or of this profile is replaced"}),
 				Action: measure,
 			},
 		},
@@ -199,7 +200,13 @@ func measure(c *cli.Context) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return lab.Measure(ctx, lab.MeasureConfig{Times: c.Int("times"), Peer: c.Bool("peer"), Soak: c.Duration("soak"), Document: c.String("document"), RunConfig: lab.RunConfig{Bin: filepath.Dir(self),
+	release := c.String("release")
+	if release != "" {
+		if release, err = filepath.Abs(release); err != nil {
+			return err
+		}
+	}
+	return lab.Measure(ctx, lab.MeasureConfig{Release: release, Times: c.Int("times"), Peer: c.Bool("peer"), Soak: c.Duration("soak"), Document: c.String("document"), RunConfig: lab.RunConfig{Bin: filepath.Dir(self),
 		Dir: c.String("dir"), Nodes: c.Int("nodes"), Profile: c.String("timing"), Cases: c.Args().Slice(), Out: os.Stdout}})
 }
 

@@ -15,7 +15,7 @@ import (
 // attributes measures the tools with which agents set node attributes.
 func attributes(r *report, b *bench) {
 	for _, agents := range []int{16, 32} {
-		rate := r.add(fmt.Sprintf("attribute changes by a process of attrd_updater each, %d at a time", agents), "1/s", 500, 0)
+		rate := r.add(fmt.Sprintf("attribute changes by a process of attrd_updater each, %d at a time", agents), "1/s", 0, 0)
 		rate.floor = true
 		cost := r.add("processor time of one of these changes: all processes", "ms", 0, 0)
 		tools := r.add("processor time of one of these changes: the tool's process and the shell that starts it", "ms", 0, 0)

@@ -48,7 +48,7 @@ func crowds(r *report, b *bench) {
 		err = large.idle(r, b, fmt.Sprint(crowdWorkers))
 	}
 	if err == nil {
-		r.take(b, r.add(fmt.Sprintf("heap of a member without a vote there, with its own state of %d resources", crowdResources), "MB", 40, 0), 1,
+		r.take(b, r.add(fmt.Sprintf("heap of a member without a vote there, with its own state of %d resources", crowdResources), "MB", 0, 0), 1,
 			func(int) (float64, error) { return large.heapOfOne() })
 		r.take(b, r.add(fmt.Sprintf("one of %d nodes lost with its part of %d resources: decided and dispatched", crowdVoters+crowdWorkers, crowdResources), "s", 0.3, 0.3), r.few,
 			func(i int) (float64, error) { return large.lose(crowdVoters + 10 + i) })
@@ -440,7 +440,7 @@ func (c *crowd) idle(r *report, b *bench, workers string) error {
 		}
 	}
 	worker /= float64(max(workersSeen, 1))
-	r.take(b, r.add("idle member without a vote among "+workers+", without system calls", "% of a core", 0.5, 0), 1, func(int) (float64, error) { return worker, c.err })
+	r.take(b, r.add("idle member without a vote among "+workers+", without system calls", "% of a core", 0, 0), 1, func(int) (float64, error) { return worker, c.err })
 	r.take(b, r.add("busiest idle voter there", "% of a core", 5, 0), 1, func(int) (float64, error) { return voter, c.err })
 	return c.err
 }

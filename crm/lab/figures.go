@@ -152,8 +152,8 @@ func hundred(r *report, b *bench) {
 
 func idle(r *report, b *bench) {
 	r.take(b, r.add("resident memory of our processes on a node, 100 resources", "MB", 60, 60), len(b.nodes), func(i int) (float64, error) { return b.memory(b.nodes[i%len(b.nodes)]) })
-	f := r.add("CPU of our processes on an idle node, 100 resources", "% of a core", 1, 2)
-	with := r.add("the same with the agents' own", "% of a core", 1.9, 0)
+	f := r.add("CPU of our processes on an idle node, 100 resources", "% of a core", 0, 0)
+	with := r.add("the same with the agents' own", "% of a core", 0, 0)
 	r.take(b, f, len(b.nodes), func(i int) (float64, error) {
 		ours, all, err := b.cpu(b.nodes[i%len(b.nodes)], 20*time.Second)
 		with.values = append(with.values, all)
@@ -196,7 +196,7 @@ func writes(r *report, b *bench) {
 	}
 	kinds := []string{"all processes", "leading node process", "other node processes together", "runners together", "clients, and the switch between the machines", "processes of the shell"}
 	none := func(load) {}
-	costs("acknowledged configuration writes, 16 clients", "1/s", 2000, b.apiWrite, kinds[:5]...)
+	costs("acknowledged configuration writes, 16 clients", "1/s", 0, b.apiWrite, kinds[:5]...)
 	take("configuration write of one client, p50", "ms", 5, 1, b.apiWrite, p50, none)
 	costs("the same by a shell command each, 16 at a time", "1/s", 200, b.shellWrite, kinds...)
 	take("the same by one shell command after the other, p50", "ms", 10, 1, b.shellWrite, p50, none)

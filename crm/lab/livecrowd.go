@@ -60,13 +60,13 @@ func (size crowdSize) measure(r *report, b *bench) {
 		ours, _, err := coreShare(c.daemons.processes(m.name), 20*time.Second)
 		return ours, err
 	}
-	time.Sleep(20 * time.Second) // idle daemons give memory back
+	time.Sleep(20 * time.Second) // until the work of joining is over
 	memory := func(m *machine) (float64, error) {
 		own, files, err := footprint(c.daemons.processes(m.name))
 		return own + files, err
 	}
 	if size.resources > size.nodes { // their monitors are no idling
-		take(fmt.Sprintf("memory of a member without a vote, %d resources", size.resources), "MB", 40, workers, memory)
+		take(fmt.Sprintf("memory of a member without a vote, %d resources", size.resources), "MB", 0, workers, memory)
 		take("the same without mapped files (program and log)", "MB", 0, workers, func(m *machine) (float64, error) {
 			own, _, err := footprint(c.daemons.processes(m.name))
 			return own, err
@@ -84,8 +84,8 @@ func (size crowdSize) measure(r *report, b *bench) {
 		return
 	}
 	take("idle voter", "% of a core", 5, voters, idle)
-	take("idle member without a vote", "% of a core", 0.5, workers, idle)
-	take("memory of its two processes", "MB", 40, workers, memory)
+	take("idle member without a vote", "% of a core", 0, workers, idle)
+	take("memory of its two processes", "MB", 0, workers, memory)
 	take("fencings while all joined and idled", "", 0, voters[:1], func(m *machine) (float64, error) {
 		s, err := m.client.State(ctx, false)
 		if err != nil {

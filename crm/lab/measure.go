@@ -22,10 +22,13 @@ import (
 
 // MeasureConfig says what to measure.
 type MeasureConfig struct {
-	RunConfig               // Cases are names of parts; none = all
-	Times     int           // how often each figure is taken; 0 = 10
-	Peer      bool          // measure corosync and Pacemaker instead, as installed here
-	Soak      time.Duration // of the part soak; 0 = 10 minutes
+	RunConfig     // Cases are names of parts; none = all
+	Times     int // how often each figure is taken; 0 = 10, and 3 in a comparison
+	// Peer compares with corosync and Pacemaker as installed here. Parts that are named are taken of these alone.
+	Peer bool
+	// Release is a folder with the programs of another build, whose failover is compared; "" = none.
+	Release string
+	Soak    time.Duration // of the part soak; 0 = 10 minutes
 	// Document is the file that the table is written to; "" = none.
 	Document string
 }
@@ -40,6 +43,8 @@ type figure struct {
 	once     bool    // it happens to a cluster once, so it is not repeated when the lab was held up
 	values   []float64
 	repeated int
+	// unfinished says that the measurement was ended at its limit: the true value is greater.
+	unfinished bool
 }
 
 func (f *figure) sorted() []float64 {
@@ -147,6 +152,8 @@ type bench struct {
 	ctx context.Context
 	n   int
 	sys system
+	// formed is how long it took from giving the machines power to the first resource being active.
+	formed time.Duration
 }
 
 // system is the cluster software that is measured.
@@ -157,6 +164,7 @@ type system interface {
 	prefer(to *machine) error         // has the first resource on a machine
 	forget() error                    // takes that back
 	standby(m *machine, on bool) error
+	define(n int, interval string) error // replaces the resources with n light ones
 }
 
 // withBench makes a cluster with n light resources, calls f, and takes the cluster away again.
@@ -175,13 +183,17 @@ func withBench(ctx context.Context, cfg *MeasureConfig, n int, interval string, 
 		b.sys = newPeer(c, cfg.Profile, n, interval, grouped)
 	}
 	err = errors.Join(install(filepath.Join(cfg.Bin, "crm"), filepath.Join(dir, "crm")),
-		os.Symlink("crm", filepath.Join(dir, "attrd_updater")), stampFiles(dir, stampAgent))
+		os.Symlink("crm", filepath.Join(dir, "attrd_updater")), os.Symlink("crm", filepath.Join(dir, "crm_resource")), stampFiles(dir, stampAgent))
 	for _, m := range c.nodes {
 		err = errors.Join(err, os.MkdirAll(filepath.Join(dir, "stamps", m.name), 0o755))
 	}
 	if err == nil {
+		began := time.Now()
 		if err = b.sys.form(ctx); err == nil {
 			if err = b.active(30 * time.Second); err == nil {
+				for _, at := range b.stamps()["s0"] {
+					b.formed = at.Sub(began)
+				}
 				err = f(b)
 			}
 		}
@@ -455,15 +467,15 @@ func Measure(ctx context.Context, cfg MeasureConfig) error {
 	if err := cfg.validate(); err != nil {
 		return err
 	}
+	if cfg.Release != "" || cfg.Peer && len(cfg.Cases) == 0 {
+		return compare(ctx, cfg)
+	}
 	if cfg.Times == 0 {
 		cfg.Times = 10
 	}
 	if cfg.Peer {
 		if why := PeerNeeds(); why != "" {
 			return errors.New(why)
-		}
-		if len(cfg.Cases) == 0 {
-			cfg.Cases = []string{"failover", "group", "hundred"}
 		}
 	}
 	chosen, err := choose(cfg.Cases)
@@ -597,7 +609,12 @@ func (b *bench) memory(m *machine) (float64, error) {
 
 // megabytes reads a size from the status of a process, where it stands in kB.
 func megabytes(pid int, field string) (float64, error) {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	return megabytesIn(fmt.Sprintf("/proc/%d/status", pid), field)
+}
+
+// megabytesIn reads a size in kB from a file of /proc.
+func megabytesIn(file, field string) (float64, error) {
+	data, err := os.ReadFile(file)
 	_, rest, found := strings.Cut(string(data), "\n"+field+":")
 	if !found {
 		return 0, err // a process that has ended has no sizes

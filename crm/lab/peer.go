@@ -48,7 +48,8 @@ func peerVersion() string {
 		}
 		return line
 	}
-	return one("corosync", "-v") + ", " + one("pacemakerd", "--version")
+	corosync := strings.NewReplacer("Corosync Cluster Engine, version", "corosync", "'", "").Replace(one("corosync", "-v"))
+	return corosync + ", " + one("pacemakerd", "--version")
 }
 
 func newPeer(c *cluster, profile string, n int, monitor string, grouped bool) *peer {
@@ -93,14 +94,21 @@ func (p *peer) form(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
+	if err := p.define(p.n, p.monitor); err != nil {
+		return err
+	}
+	return p.settle(ctx)
+}
+
+// define implements system.
+func (p *peer) define(n int, interval string) error {
+	p.n, p.monitor = n, interval
 	file := filepath.Join(p.dir, "peer.xml")
 	if err := os.WriteFile(file, []byte(p.configuration()), 0o644); err != nil {
 		return err
 	}
-	if _, err := p.tool(p.nodes[0], "cibadmin", "--replace", "--scope", "configuration", "--xml-file", file); err != nil {
-		return err
-	}
-	return p.settle(ctx)
+	_, err := p.tool(p.nodes[0], "cibadmin", "--replace", "--scope", "configuration", "--xml-file", file)
+	return err
 }
 
 // configuration is the same definition that Quorate gets, as Pacemaker 2.1 writes it.

@@ -3,6 +3,9 @@ package lab
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -17,6 +20,16 @@ func ours(c *cluster) system { return quorate{c} }
 
 func (q quorate) settle(ctx context.Context) error {
 	_, err := q.rest(ctx, 30*time.Second)
+	return err
+}
+
+func (q quorate) define(n int, interval string) error {
+	file := filepath.Join(q.dir, "lab.toml")
+	text := strings.ReplaceAll(stamped(len(q.nodes), n, q.profile.name, interval, false), "BASE", q.dir)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		return err
+	}
+	_, err := q.crm(q.nodes[0], "apply", "--yes", file)
 	return err
 }
 
