@@ -16,7 +16,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          crm_simulate crm_standby crm_ticket crm_verify fence_disk crmadmin ha_logger iso8601 pacemakerd stonith_admin
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-lab lab-all test-services test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build demo test test-strict test-lab lab-all test-services test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -33,6 +33,9 @@ demo: build ## three nodes on loopback, a failover to watch (no root, under a mi
 
 test: ## everything that needs no root and no extra package: about 6 minutes on two cores; a package times out after 10 minutes
 	$(GO) test -timeout 10m ./...
+
+test-strict: ## the same, and a skip fails unless .ci/skips.txt expects it
+	$(GO) test -timeout 10m -json ./... | .ci/skips
 
 test-lab: build ## namespaces, real agents, faults: needs root and iproute2
 	bin/quorate-lab run
@@ -65,8 +68,12 @@ vet:
 	@fmt=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$fmt" ]; then echo "gofmt would change:"; echo "$$fmt"; exit 1; fi
 	$(GO) vet ./...
 
-lint: ## staticcheck, pinned
+# Code that is older than this commit gets no pass of the further linters.
+LINT_SINCE = f22d065
+
+lint: ## staticcheck; on new code also errcheck, errorlint, exhaustive, shellcheck, ruff, mypy, eslint and tsc (needs python3 and micromamba)
 	$(GO) run $(STATICCHECK) ./...
+	@GO='$(GO)' .ci/lint/run $(LINT_SINCE)
 
 vuln: ## known vulnerabilities in what go.mod pins; VULNDB=latest, a folder or a URL takes a newer database
 	@GO='$(GO)' VULNDB='$(VULNDB)' sh .ci/vuln
@@ -86,10 +93,10 @@ sim: ## the simulation with random faults for HOURS cluster-hours (default 10) o
 sim-mutants: ## eight builds with one deliberate fault each: the simulation has to find every one within two minutes
 	@sh .ci/mutants
 
-fidelity: build ## Pacemaker's scheduler corpus, where ../shared is there
+fidelity: build ## compares decisions with Pacemaker's scheduler corpus in ../shared; says so if there is none
 	@sh .ci/fidelity
 
-bench: ## benchmarks with their baseline in docs/performance.md
+bench: ## the benchmarks of all packages
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
 bench-policy: ## the policy engine's table of docs/performance.md, on one core
