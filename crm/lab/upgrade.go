@@ -54,6 +54,7 @@ func Upgrade(ctx context.Context, cfg UpgradeConfig) error {
 	if err := u.run(ctx); err != nil {
 		return fmt.Errorf("%w (logs: %s/*.log)", err, base)
 	}
+	u.killAll() // a daemon that runs would write into the folder while it is removed
 	return os.RemoveAll(base)
 }
 
