@@ -70,7 +70,7 @@ crm configure primitive a ocf:pacemaker:Dummy; crm configure group g a
 crm configure show type:primitive type:group; echo "rc=$? then"`,
 		[]string{`primitive a `, `group g a`, `rc=0 `}},
 	{"the name of the cluster", true, `
-crm cluster rename boutique; crm cluster name; crm status | grep '^Cluster: '; crm configure get_property cluster-name`,
+crm cluster rename boutique; crm cluster name; crm status | grep 'Cluster: '; crm configure get_property cluster-name`,
 		[]string{`^boutique\n`, `Cluster: boutique\n`, `^boutique\n`}},
 	{"hints for the words of pcs", false, `
 crm node unstandby n1; crm node unmaintenance n1; crm resource delete x; crm cluster setup hacluster n1 n2
