@@ -102,7 +102,11 @@ func (c *cluster) serve() {
 	}
 	done := make(chan error, 1)
 	go func() { done <- s.Run(c.t.Context(), l) }()
-	c.t.Cleanup(func() { <-done })
+	c.t.Cleanup(func() {
+		if err := <-done; err != nil {
+			c.t.Log("the server ended with", err)
+		}
+	})
 }
 
 func (c *cluster) now() *command.State {
