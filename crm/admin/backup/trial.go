@@ -37,7 +37,7 @@ func Try(c *Content, now time.Time) (*Trial, error) {
 	for _, p := range problems {
 		t.Warnings = append(t.Warnings, p.String())
 	}
-	for _, p := range verify.Unsupported(nil, t.Document) { // the backup is good; a cluster that lacks these refuses them
+	for _, p := range verify.Unsupported(nil, doc) { // the backup is good; a cluster that lacks these refuses them
 		t.Warnings = append(t.Warnings, p.String())
 	}
 	for i := range doc.Config.Nodes {
