@@ -246,6 +246,9 @@ func TestTypoCostsOneFencing(t *testing.T) {
 					h := st.Resource("c-typo")
 					return h != nil && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool { return strings.HasPrefix(op.ExitReason, cib.NeverWorked) })
 				}), "no failure says why the resource is blocked")
+				w.relocate(heldBy{"c-typo", id}) // its stop fails all the same
+				w.run(w.now + 10*time.Second)
+				w.want(id != "c-typo" || len(w.power.log) == 1, "the correction of the definition has cost another fencing")
 				w.scriptAgent = nil
 				w.define("", id)
 				for _, m := range w.machines {

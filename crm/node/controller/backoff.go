@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"maps"
 	"strings"
 	"time"
 
@@ -75,14 +74,17 @@ func (r *repeats) applied(o *command.Outcome, now time.Duration) {
 		r.counts = nil // an administrator has repaired something
 	case o.ConfigChanged || o.MembersChanged || o.Kind == command.KindTickets:
 		// There is a new reason to do again what went well.
-		maps.DeleteFunc(r.counts, func(_ repeatKey, x repeat) bool { return !x.failed })
+		r.keep(func(x repeat) bool { return x.failed })
 	case now > r.sweptAt+calmAfter:
 		r.sweptAt = now
-		maps.DeleteFunc(r.counts, func(_ repeatKey, x repeat) bool { return x.expired(now) })
+		r.keep(func(x repeat) bool { return !x.expired(now) })
 	}
 	for i := range o.Finished {
-		// Fencings that fail have pauses of their own, in fencingRetries.
-		if f := &o.Finished[i]; o.Kind == command.KindResults && (f.Task != "stonith" || f.FenceOp == "on" && f.Expected) {
+		switch f := &o.Finished[i]; {
+		case o.Kind != command.KindResults:
+		case f.Task == "stonith" && (f.FenceOp != "on" || !f.Expected): // see fencingRetries and fencingPause
+		case f.Task == "monitor" && f.IntervalMS == 0 && f.Expected: // there is one for each resource on each node, and no loop is without another action
+		default:
 			r.ended(repeatKeyOf(&f.Pending), !f.Expected, now)
 		}
 	}
@@ -93,15 +95,30 @@ func (r *repeats) applied(o *command.Outcome, now time.Duration) {
 	}
 }
 
-func (r *repeats) ended(key repeatKey, failed bool, now time.Duration) {
+// keep drops the counts that do not match. It makes a new map, since one that was large once stays slow to go through.
+func (r *repeats) keep(match func(repeat) bool) {
+	all := r.counts
+	r.counts = nil
+	for key, x := range all {
+		if match(x) {
+			r.set(key, x)
+		}
+	}
+}
+
+func (r *repeats) set(key repeatKey, x repeat) {
 	if r.counts == nil {
 		r.counts = map[repeatKey]repeat{}
 	}
+	r.counts[key] = x
+}
+
+func (r *repeats) ended(key repeatKey, failed bool, now time.Duration) {
 	x := r.counts[key]
 	if x.expired(now) {
 		x.count = 0
 	}
-	r.counts[key] = repeat{count: x.count + 1, last: now, failed: failed}
+	r.set(key, repeat{count: x.count + 1, last: now, failed: failed})
 }
 
 // until is when an operation may begin again; 0 = now.

@@ -54,6 +54,10 @@ func TestLeader_FencingRetries(t *testing.T) {
 	b.graph = &transition.Graph{Synapses: []transition.Synapse{fence, op(2, "a_start_0 n1")}}
 	b.l.dirty = true
 	want("other work", []string{"a_start_0 n1"}, 0)
+	b.graph = &transition.Graph{Synapses: []transition.Synapse{fence}}
+	b.order("x", "y")
+	b.now += maxConfigPause
+	want("after a change that has nothing to do with fencing", nil, 0)
 	b.now += time.Second
 	b.apply(&command.Entry{Kind: command.KindConfig, Config: &command.Config{Force: true, Changes: []cib.Change{{Kind: cib.KindACLRole, ID: "r",
 		Object: &cib.Object{Role: &cib.ACLRole{ID: "r"}}}}}})

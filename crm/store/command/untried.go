@@ -84,15 +84,25 @@ func (n *State) tried(finished []Finished) {
 // for a fencing is noted, and later ones are marked.
 func (n *State) limitFencing(p *Pending, op *cib.HistoryOp, h *cib.ResourceHistory) {
 	at, is := n.untried(p)
-	if !is || !callsForFencing(p, h) {
+	switch {
+	case n.Feature >= Level4 && p.Task == "stop" && strings.HasPrefix(lastOperation(h).ExitReason, cib.NeverWorked):
+		// The definition may have been corrected or removed since, but the stop is done with the one that was started.
+	case !is || !callsForFencing(p, h):
 		return
-	}
-	if !n.Untried[at].Spent {
+	case !n.Untried[at].Spent:
 		n.Untried = slices.Clone(n.Untried)
 		n.Untried[at].Spent = true
 		return
 	}
 	op.ExitReason = cib.NeverWorked + cmp.Or(op.ExitReason, "its "+p.Task+" fails here, too")
+}
+
+// lastOperation is the newest operation in a history that does not recur; without one it is a success that has no name.
+func lastOperation(h *cib.ResourceHistory) cib.HistoryOp {
+	if at := slices.IndexFunc(h.Operations, func(op cib.HistoryOp) bool { return op.ID == h.ID+"_last_0" }); at >= 0 {
+		return h.Operations[at]
+	}
+	return cib.HistoryOp{}
 }
 
 // callsForFencing reports whether the failure of an operation has its node fenced, and is one of the new definition. The stop of what has
@@ -103,10 +113,9 @@ func callsForFencing(p *Pending, h *cib.ResourceHistory) bool {
 	case "start":
 		return strings.EqualFold(onFail, "fence")
 	case "stop":
-		return (onFail == "" || strings.EqualFold(onFail, "fence")) && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool {
-			return op.ID == p.Resource+"_last_0" && (op.Status != StatusDone || !slices.Contains([]int{rcOK, rcPromoted, rcDegraded, rcDegradedPromoted}, op.RC)) &&
-				(op.Operation == "start" || op.Operation == "monitor" || op.Operation == "stop")
-		})
+		last := lastOperation(h)
+		well := last.Status == StatusDone && slices.Contains([]int{rcOK, rcPromoted, rcDegraded, rcDegradedPromoted}, last.RC)
+		return (onFail == "" || strings.EqualFold(onFail, "fence")) && !well && slices.Contains([]string{"start", "monitor", "stop"}, last.Operation)
 	}
 	return false
 }

@@ -1,7 +1,6 @@
 package shell
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -40,7 +39,7 @@ func (s *Shell) stopAll(c *call) (done bool, err error) {
 	s.info("stopped in order: %s", strings.Join(stopped, ", "))
 	s.sayStartFirst(reply)
 	if len(reply.Unfinished) > 0 {
-		return true, fmt.Errorf("services may still run on %s: look at \"crm status\" there", strings.Join(reply.Unfinished, ", "))
+		return true, failf("timed-out", "services may still run on %s: look at \"crm status\" there", strings.Join(reply.Unfinished, ", "))
 	}
 	return true, nil
 }
