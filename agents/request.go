@@ -58,6 +58,7 @@ type Kept struct {
 func (h Host) On(k *Kept) Host {
 	if k != nil {
 		h.OCFRoot, h.StateDir, h.Locale, h.Shell = k.Host.OCFRoot, k.Host.StateDir, k.Host.Locale, k.Host.Shell
+		h.Home = k.Host.Home
 	}
 	return h
 }
@@ -190,6 +191,15 @@ type Host struct {
 	Debug       bool   // HA_debug and PCMK_debug
 	Locale      string // LC_ALL, "" = C.UTF-8
 	Shell       string // SHELL, "" = /bin/sh
+	Home        string // HOME, "" = /
+	// Variables are set by the administrator. They win over those of BaseEnvironment; a PATH still comes after ToolDir.
+	Variables map[string]string `cbor:",omitempty"`
+}
+
+// WithoutHome returns the host as a program sees it that runs as another user than the daemon.
+func (h Host) WithoutHome() Host {
+	h.Home = ""
+	return h
 }
 
 // searchPath is where agents find programs, after ToolDir. It is fixed: the path of whoever started the daemon
@@ -201,7 +211,7 @@ func BaseEnvironment(host Host) map[string]string {
 	env := map[string]string{
 		"PATH":             searchPath,
 		"LC_ALL":           orElse(host.Locale, "C.UTF-8"),
-		"HOME":             "/",
+		"HOME":             orElse(host.Home, "/"),
 		"SHELL":            orElse(host.Shell, "/bin/sh"),
 		"HA_LOGD":          "no",
 		"HA_LOGFACILITY":   orElse(host.LogFacility, "daemon"),
@@ -215,8 +225,9 @@ func BaseEnvironment(host Host) map[string]string {
 		debug = "1"
 	}
 	env["HA_debug"], env["PCMK_debug"] = debug, debug
+	maps.Copy(env, host.Variables)
 	if host.ToolDir != "" {
-		env["PATH"] = host.ToolDir + ":" + searchPath
+		env["PATH"] = host.ToolDir + ":" + orElse(env["PATH"], searchPath)
 		env["HA_SBIN_DIR"] = host.ToolDir
 	}
 	if host.LogFile != "" {

@@ -68,11 +68,16 @@ type Capabilities struct {
 	// Unfences: a node must be switched on by it before it may use what the device guards. OnTarget: that has to
 	// run on the node itself.
 	Unfences, OnTarget bool
+	// Cycles says that its parameter "method" has the default "cycle": its device reboots in one go, and may know no other way.
+	Cycles bool
 }
 
 // SbdAgent leaves messages on a shared disk. Its status reads the message back, and its "on" only clears it: a reboot made of off and
 // on would leave the machine without power.
 const SbdAgent = "fence_sbd"
+
+// cycleMethod is the value of the parameter "method" with which an agent reboots by one command to its device.
+const cycleMethod = "cycle"
 
 // CapabilitiesOf reads an agent's metadata. Agents of the field name the plug "plug"; "port" is its name of old.
 func CapabilitiesOf(m *agents.Metadata) Capabilities {
@@ -83,6 +88,8 @@ func CapabilitiesOf(m *agents.Metadata) Capabilities {
 			c.Argument = name
 		}
 	}
+	method, _ := m.Parameter("method")
+	c.Cycles = strings.EqualFold(method.Default, cycleMethod)
 	on, _ := m.Action(agents.Operation(On))
 	c.Unfences, c.OnTarget = on.Automatic, on.OnTarget
 	return c
@@ -219,14 +226,7 @@ func ParseDevice(id string, params map[string]string, can Capabilities) (Device,
 			d.Check = CheckNone
 		}
 	}
-	switch own := params["pcmk_reboot_action"]; own {
-	case "":
-		d.Cycles = params["method"] == "cycle" // of agents whose devices can do that in one go
-	case string(Off):
-		d.NoReboot = true
-	default: // somebody said what a reboot is
-		d.NoReboot, d.Cycles = false, own != string(Reboot)
-	}
+	d.readActions(params, can)
 	if arg := params["pcmk_host_argument"]; arg == "none" {
 		d.Argument = ""
 	} else if arg != "" {
@@ -276,6 +276,28 @@ func ParseDevice(id string, params map[string]string, can Capabilities) (Device,
 		d.Delay = duration("pcmk_delay_base", t)
 	}
 	return d, problems
+}
+
+// readActions works out from the parameters how a reboot is made, and whether the status can confirm an off.
+func (d *Device) readActions(params map[string]string, can Capabilities) {
+	d.Cycles = can.Cycles
+	if method := params["method"]; method != "" {
+		d.Cycles = strings.EqualFold(method, cycleMethod)
+	}
+	switch own := Action(params["pcmk_reboot_action"]); own {
+	case "":
+	case Off:
+		d.NoReboot, d.Cycles = true, false
+	default: // somebody said what a reboot is
+		d.NoReboot, d.Cycles = false, d.Cycles || own != Reboot
+	}
+	// After such an "off" the plug is on, and such a "status" never says that it is off. Asking would fail each fencing
+	// that has worked, and the next attempt would reset the node again.
+	leavesOn := slices.Contains([]string{string(Reboot), "diag"}, strings.ToLower(params["pcmk_off_action"]))
+	status := params["pcmk_status_action"]
+	if leavesOn || status != "" && !strings.EqualFold(status, string(Status)) {
+		d.Verifies = false
+	}
 }
 
 // splitHosts splits a list of nodes at blanks, commas and semicolons.

@@ -50,6 +50,9 @@ func TestParseDevice(t *testing.T) {
 			Device{Check: CheckNone, Limit: 1, Delays: []NodeDelay{{"a", time.Second}, {"b", 200 * time.Millisecond}}}, ""},
 		{"negative delay", map[string]string{"pcmk_delay_base": "-3s"}, Capabilities{}, Device{Check: CheckNone, Limit: 1}, "pcmk_delay_base of d"},
 		{"reboot is an off", map[string]string{"pcmk_reboot_action": "off"}, Capabilities{}, Device{Check: CheckNone, Limit: 1, NoReboot: true}, ""},
+		{"cycles by default", nil, Capabilities{Cycles: true}, Device{Check: CheckNone, Limit: 1, Cycles: true}, ""},
+		{"default method overruled", map[string]string{"method": "onoff"}, Capabilities{Cycles: true}, Device{Check: CheckNone, Limit: 1}, ""},
+		{"cycles with the usual action", map[string]string{"method": "Cycle", "pcmk_reboot_action": "reboot"}, Capabilities{}, Device{Check: CheckNone, Limit: 1, Cycles: true}, ""},
 		{"reboot is another action", map[string]string{"pcmk_reboot_action": "diag"}, Capabilities{NoReboot: true}, Device{Check: CheckNone, Limit: 1, Cycles: true}, ""},
 		{"the device's own cycle", map[string]string{"method": "cycle"}, Capabilities{}, Device{Check: CheckNone, Limit: 1, Cycles: true}, ""},
 		{"agent's own", map[string]string{"ip": "1.2.3.4", "plug": "3"}, Capabilities{}, Device{Check: CheckNone, Limit: 1}, ""},
@@ -217,6 +220,7 @@ func TestCapabilitiesOf(t *testing.T) {
 		{`<parameter name="port"/><parameter name="nodename"/>`, `<action name="on" on_target="1" automatic="1"/><action name="off"/>`,
 			Capabilities{NoReboot: true, Argument: "port", Unfences: true, OnTarget: true}},
 		{``, `<action name="reboot"/>`, Capabilities{}},
+		{`<parameter name="method"><content type="select" default="cycle"/></parameter>`, `<action name="reboot"/>`, Capabilities{Cycles: true}},
 	} {
 		m, err := agents.ParseMetadata(fmt.Appendf(nil, text, tt.params, tt.actions))
 		if err != nil {
@@ -234,6 +238,18 @@ func TestCapabilitiesOf_Sbd(t *testing.T) {
 		m, err := agents.ParseMetadata([]byte(`<resource-agent name="` + name + `"><parameters/><actions><action name="status"/></actions></resource-agent>`))
 		if err != nil || CapabilitiesOf(m).Status != want {
 			t.Errorf("%s tells whether a machine is off: want %v (%v)", name, want, err)
+		}
+	}
+}
+
+// A plug is asked whether it is off only where the actions in use can lead to that answer.
+func TestParseDevice_Verifies(t *testing.T) {
+	t.Parallel()
+	for setting, want := range map[string]bool{"pcmk_off_action=reboot": false, "pcmk_off_action=diag": false, "pcmk_status_action=monitor": false,
+		"pcmk_off_action=poweroff": true, "pcmk_status_action=status": true} {
+		name, value, _ := strings.Cut(setting, "=")
+		if d, _ := ParseDevice("d", map[string]string{name: value}, Capabilities{Status: true}); d.Verifies != want {
+			t.Errorf("%s: Verifies = %v, want %v", setting, d.Verifies, want)
 		}
 	}
 }

@@ -19,9 +19,10 @@ type reloading struct {
 	fixed     []string         // parameters that need a restart, sorted
 }
 
-// looseProvider has the agents of the distribution. They say unique="0" of parameters that their reload does not take over: Route with
-// another table leaves the old route behind.
-const looseProvider = "heartbeat"
+// unfitToReload are the agents that say unique="0" of parameters which their reload does not take over, by resource-agents 4.12.
+// Route with another table leaves the old route behind, nfsnotify has no code for the action, and the others only signal the
+// program that runs, whose name and arguments are among those parameters.
+var unfitToReload = map[string][]string{"heartbeat": {"Route", "dovecot", "mysql-proxy", "named", "nfsnotify", "postfix"}}
 
 func reloadingOf(ref agents.Ref, text []byte) reloading {
 	m, err := agents.ParseMetadata(text)
@@ -34,7 +35,8 @@ func reloadingOf(ref agents.Ref, text []byte) reloading {
 			r.operation = op
 		}
 	}
-	older := r.operation == agents.OpReload && (m.OCFVersion == "" || m.OCFVersion == "1.0") && ref.Provider != looseProvider &&
+	older := r.operation == agents.OpReload && (m.OCFVersion == "" || m.OCFVersion == "1.0") &&
+		!slices.Contains(unfitToReload[ref.Provider], ref.Type) &&
 		!slices.ContainsFunc(m.Parameters, func(p agents.Parameter) bool { return p.Reloadable })
 	some := false
 	for _, p := range m.Parameters {

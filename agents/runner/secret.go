@@ -40,6 +40,8 @@ type SecretsConfig struct {
 	// Exec has the programs of ref:exec:NAME with their arguments, by name. They print the secret on standard output, and
 	// must belong to root (without root: or to this user) and be writable by nobody else.
 	Exec map[string][]string
+	// Host gives them their environment.
+	Host agents.Host
 	// Launcher runs them; nil = there are none.
 	Launcher *subprocess.Launcher
 	// Fetcher asks Vault, Consul and DNS; nil = only helpers with these names do.
@@ -224,7 +226,7 @@ func (s *Secrets) helper(ctx context.Context, name string, more ...string) (stri
 		return "", fmt.Errorf("helper %s: %w", name, err)
 	}
 	o, err := s.cfg.Launcher.Exec(ctx, subprocess.Spec{Path: program.Path, Args: slices.Concat(command[1:], more), Timeout: execTimeout, Head: agents.MaxValue + 2,
-		Env: agents.FlattenEnvironment(agents.BaseEnvironment(agents.Host{})), Label: "secret helper " + name})
+		Env: agents.FlattenEnvironment(agents.BaseEnvironment(s.cfg.Host)), Label: "secret helper " + name})
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("helper %s: %w", name, err)

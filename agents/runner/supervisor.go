@@ -52,6 +52,7 @@ func (e *FinalError) Unwrap() error { return ErrNodeRefused }
 // Process describes the node process.
 type Process struct {
 	Path string
+	Name string // its argument 0; "" = Path
 	Args []string
 	Env  []string               // complete
 	User *subprocess.Credential // nil = as this process (tests, demo)
@@ -196,7 +197,7 @@ func (s *Supervisor) start(ctx context.Context, log hclog.Logger) (*subprocess.C
 	if s.Process.API != nil {
 		files = append(files, s.Process.API)
 	}
-	child, err := s.Launcher.StartChild(subprocess.ChildSpec{Path: s.Process.Path, Args: s.Process.Args, Env: s.Process.Env, Files: files, User: s.Process.User})
+	child, err := s.Launcher.StartChild(subprocess.ChildSpec{Path: s.Process.Path, Name: s.Process.Name, Args: s.Process.Args, Env: s.Process.Env, Files: files, User: s.Process.User})
 	if err != nil {
 		conn.Close()
 		return nil, nil, err

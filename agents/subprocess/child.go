@@ -1,6 +1,7 @@
 package subprocess
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -18,6 +19,7 @@ type Child struct {
 // ChildSpec describes a Child.
 type ChildSpec struct {
 	Path  string
+	Name  string // argument 0; "" = Path
 	Args  []string
 	Env   []string
 	Files []*os.File // descriptors from 3 on; 0 is /dev/null, 1 and 2 are inherited
@@ -57,7 +59,7 @@ func (l *Launcher) StartChild(spec ChildSpec) (*Child, error) {
 	if l.closed {
 		return nil, ErrClosed
 	}
-	proc, err := os.StartProcess(spec.Path, append([]string{spec.Path}, spec.Args...), attr)
+	proc, err := os.StartProcess(spec.Path, append([]string{cmp.Or(spec.Name, spec.Path)}, spec.Args...), attr)
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", spec.Path, err)
 	}

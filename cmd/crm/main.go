@@ -16,12 +16,15 @@ import (
 	"github.com/quorate/quorate/crm/ui/shell"
 )
 
+// installSteps are the options by which an installation has crm fill a folder.
+var installSteps = map[string]func(dir string) error{"--manuals": manuals, "--link-tools": linkTools}
+
 func main() {
 	if tool, ok := compat.Lookup(os.Args[0]); ok {
 		os.Exit(tool(compat.IO{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}, os.Args[1:]))
 	}
-	if len(os.Args) == 3 && os.Args[1] == "--manuals" {
-		if err := manuals(os.Args[2]); err != nil {
+	if len(os.Args) == 3 && installSteps[os.Args[1]] != nil {
+		if err := installSteps[os.Args[1]](os.Args[2]); err != nil {
 			fmt.Fprintln(os.Stderr, "crm:", err)
 			os.Exit(1)
 		}

@@ -68,9 +68,11 @@ type Config struct {
 	FenceDirs []string `toml:"fence-dirs"`
 	// InitDir has the init scripts of class lsb; "" = /etc/init.d.
 	InitDir string `toml:"init-dir"`
-	// ToolDir has crm under the names of the tools that agents call; "" = libexec/quorate beside the folder of quorated, or /usr/sbin
-	// when there is none.
+	// ToolDir has crm under the names of the tools that agents call; "" = libexec/quorate beside the folder of quorated. Where
+	// the names are missing, the runner makes them (provideTools).
 	ToolDir string `toml:"tool-dir"`
+	// Environment has further variables for all agents and secret helpers, such as a proxy.
+	Environment map[string]string `toml:"environment"`
 	// Bind maps a link's name to the address or interface to listen on, where it differs from the node's address on it
 	// (behind address translation).
 	Bind map[string]string `toml:"bind"`
@@ -102,7 +104,7 @@ type Config struct {
 }
 
 // keys of the configuration file, for the nearest valid name.
-var configKeys = []string{"user", "read-group", "agent-dirs", "fence-dirs", "init-dir", "tool-dir", "bind", "api-listen", "secret-helpers", "vault", "consul", "dns", "profile", "require-tested", "secret-refresh", "anomalies", "watchdog", "device", "time", "reset", "disk", "slot", "audit", "keep", "size", "log-level"}
+var configKeys = []string{"user", "read-group", "agent-dirs", "fence-dirs", "init-dir", "tool-dir", "environment", "bind", "api-listen", "secret-helpers", "vault", "consul", "dns", "profile", "require-tested", "secret-refresh", "anomalies", "watchdog", "device", "time", "reset", "disk", "slot", "audit", "keep", "size", "log-level"}
 
 // unreadable says what to do about a file that root can read, and the user of the node process cannot.
 func unreadable(name string, err error) error {
@@ -153,6 +155,9 @@ func (c *Config) validate(name string) error {
 				return fmt.Errorf("%s: %s: %q must be an absolute path", name, key, dir)
 			}
 		}
+	}
+	if err := validateEnvironment(c.Environment); err != nil {
+		return fmt.Errorf("%s: [environment]: %w", name, err)
 	}
 	if err := c.Watchdog.validate(name); err != nil {
 		return err
@@ -246,15 +251,4 @@ func nearest(key string, valid []string) string {
 		return fmt.Sprintf("; did you mean %q?", best)
 	}
 	return "; valid are " + strings.Join(valid, ", ")
-}
-
-// installedTools is where an installation has the tools that agents call (docs/dist/install.sh).
-func installedTools() string {
-	if self, err := os.Executable(); err == nil {
-		dir := filepath.Join(filepath.Dir(filepath.Dir(self)), "libexec", "quorate")
-		if _, err := os.Stat(filepath.Join(dir, "crm_attribute")); err == nil {
-			return dir
-		}
-	}
-	return "/usr/sbin"
 }

@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/signal"
 	"os/user"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"syscall"
@@ -84,6 +85,8 @@ type process struct {
 // RunNode is the node process. It is started by the runner, with the connection to it and the API socket as
 // inherited descriptors.
 func RunNode(ctx context.Context, o Options) error {
+	// Started as /proc/self/exe, it would be "exe" to ps and pgrep. It works under any name.
+	_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(os.Args[0])), 0)
 	p := &process{paths: PathsOf(o.Root), started: time.Now(), begin: make(chan struct{}, 1), up: make(chan struct{})}
 	var err error
 	if p.cfg, err = LoadConfig(p.paths.ConfigFile()); err != nil {

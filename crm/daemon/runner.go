@@ -144,6 +144,9 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	}
 	back.logTo(log.Named("watchdog"))
 	keeper := cfg.Watchdog.keeper(p, back, launcher, log.Named("watchdog"))
+	if cfg.ToolDir, err = provideTools(p, cfg.ToolDir, launcher); err != nil {
+		log.Warn("agents will not find the cluster's tools: promotable clones cannot be promoted", "error", err)
+	}
 	run, err := newRunner(p, cfg, launcher, records, keeper, log)
 	if err != nil {
 		return err
@@ -198,8 +201,9 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
+	// The node process is this very program, also when a package upgrade has put another version into its file.
 	sup := &runner.Supervisor{Launcher: launcher, Runner: run, Logger: log.Named("supervisor"), Process: runner.Process{
-		Path: self, Args: processArgs("node", o.Root), User: cred, API: socket.File, Final: []int{exitConfig, exitFenced, exitPanic, exitRemoved},
+		Path: "/proc/self/exe", Name: self, Args: processArgs("node", o.Root), User: cred, API: socket.File, Final: []int{exitConfig, exitFenced, exitPanic, exitRemoved},
 		Env: nodeEnvironment(o), Nice: nodeNice,
 	}}
 	serving = true
@@ -346,7 +350,8 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	if err != nil {
 		return nil, err
 	}
-	host := agents.Host{OCFRoot: "/usr/lib/ocf", ToolDir: cfg.ToolDir, Root: p.Root, StateDir: p.agentState(), Node: hostname, Shell: agentShell()}
+	host := agents.Host{OCFRoot: "/usr/lib/ocf", ToolDir: cfg.ToolDir, Root: p.Root, StateDir: p.agentState(), Node: hostname, Shell: agentShell(),
+		Home: agentHome(), Variables: cfg.Environment}
 	pins := &subprocess.Pins{File: filepath.Join(p.Etc, "agents.sha256"), Owner: owner}
 	dirs := func(list []string) ([]*subprocess.Directory, error) {
 		var out []*subprocess.Directory
@@ -387,7 +392,7 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	if err != nil {
 		return nil, err
 	}
-	alerts := alert.New(alert.Config{Launcher: launcher, Owner: owner, Pins: pins, Host: host, User: user})
+	alerts := alert.New(alert.Config{Launcher: launcher, Owner: owner, Pins: pins, Host: host.WithoutHome(), User: user})
 	units := systemd.New(systemd.Config{Resetting: launcher.Ending})
 	sealKey, err := openSealKey(p)
 	if err != nil {
@@ -401,7 +406,7 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	fetcher := &runner.Fetcher{Path: "/proc/self/exe", Args: []string{"fetch"}, User: user, Sources: cfg.sources()}
 	secrets, err := runner.NewSecrets(runner.SecretsConfig{Directories: []string{filepath.Join(p.Etc, "secrets")},
 		Credentials: os.Getenv("CREDENTIALS_DIRECTORY"), Environment: []string{"QUORATE_SECRET_*"},
-		Exec: cfg.SecretHelpers, Launcher: launcher, Fetcher: fetcher, Key: sealKey})
+		Exec: cfg.SecretHelpers, Host: agents.Host{Home: host.Home, Variables: host.Variables}, Launcher: launcher, Fetcher: fetcher, Key: sealKey})
 	if err != nil {
 		return nil, err
 	}

@@ -169,7 +169,7 @@ func (a *Agent) Run(ctx context.Context, req agents.Request, secrets map[string]
 	if err != nil {
 		return agents.Refused(req, agents.StatusInvalid, agents.RCInvalidParameter, err.Error()), agents.Execution{}
 	}
-	spec := subprocess.Spec{Env: a.environment(), Stdin: text, User: a.cfg.User, Grace: a.cfg.Grace}
+	spec := subprocess.Spec{Env: environment(a.cfg.Host), Stdin: text, User: a.cfg.User, Grace: a.cfg.Grace}
 	began := time.Now()
 	res, exe := a.cfg.Launcher.RunAgent(ctx, req, program, spec, secrets, output)
 	for tries := monitorTries(&req); tries > 1 && res.Status == agents.StatusDone && res.RC != agents.RCOK; tries-- {
@@ -224,8 +224,14 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-func (a *Agent) environment() []string {
-	return agents.FlattenEnvironment(agents.BaseEnvironment(a.cfg.Host))
+// fencerService is the name by which the library of the fence agents knows that its caller keeps the time. Under any other
+// it gives up after its own timeouts of 3 to 30 s, which a shared disk or a slow BMC does not meet.
+const fencerService = "pacemaker-fenced"
+
+func environment(host agents.Host) []string {
+	env := agents.BaseEnvironment(host)
+	env["PCMK_service"] = fencerService
+	return agents.FlattenEnvironment(env)
 }
 
 // Metadata implements agents.Agent. It is remembered until the file changes.
@@ -236,7 +242,7 @@ func (a *Agent) Metadata(ctx context.Context, ref agents.Ref) ([]byte, error) {
 	}
 	// On standard input as all else: some agents know no options, all know this.
 	return a.metadata.Get(ctx, a.cfg.Launcher, ref, program, subprocess.Spec{
-		Env: a.environment(), Stdin: []byte("action=metadata\n"), User: a.cfg.User, Grace: a.cfg.Grace,
+		Env: environment(a.cfg.Host.WithoutHome()), Stdin: []byte("action=metadata\n"), User: a.cfg.User, Grace: a.cfg.Grace,
 	})
 }
 

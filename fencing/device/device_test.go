@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -238,4 +239,14 @@ func FuzzInput(f *testing.F) {
 			t.Fatalf("input(%q, %q, %q, %q) = %q", action, name, value, secret, text)
 		}
 	})
+}
+
+func TestEnvironment(t *testing.T) {
+	t.Parallel()
+	env := environment(agents.Host{Home: "/root", ToolDir: "/tools", Variables: map[string]string{"https_proxy": "http://proxy:3128", "PATH": "/opt/bin"}})
+	for _, want := range []string{"PCMK_service=pacemaker-fenced", "HOME=/root", "https_proxy=http://proxy:3128", "PATH=/tools:/opt/bin"} {
+		if !slices.Contains(env, want) {
+			t.Errorf("environment() = %q, without %s", env, want)
+		}
+	}
 }

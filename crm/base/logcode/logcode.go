@@ -60,6 +60,8 @@ var Codes = []Code{
 		[]string{"this node was fenced", "the machine was not reset", "this one has to end", "has not counted on this node"}},
 	{"watchdog-trouble", "The watchdog or the shared disk does not work as configured: the machine may be reset, or fail to be.", "Check the devices under `[watchdog]` in quorated.toml. See docs/operating/fencing.md.",
 		[]string{"the watchdog", "the shared disk"}},
+	{"tools-missing", "Agents do not find crm_attribute and the other tools by which they talk to the cluster.", "Put `crm` beside `quorated`, or set `tool-dir` in quorated.toml, and restart the daemon.",
+		[]string{"the cluster's tools"}},
 	{"run-unrecorded", "The runner could not keep or drop its note of a run. After a restart of the daemon the run may be repeated.", "Look at the free space of /run and /var/lib/quorate.",
 		[]string{"no record of", "the record of", "a result was not fetched"}},
 	{"fence-untested", "The regular test of the fence devices has failed, or its result was not stored.", "`crm fence test` tries them now, and prints what each answers.", []string{"test of the fence devices"}},
