@@ -485,6 +485,8 @@ func fenceResult(run *fencing.Run, r *agents.Result) fencing.Result {
 	switch {
 	case mutant.TimeoutIsOff && r.Status == agents.StatusTimeout:
 		res.Outcome, res.Off = fencing.Success, true
+	case mutant.Exit2IsSuccess && r.Status == agents.StatusDone && r.RC == fencePlugOff:
+		res.Outcome, res.Off = fencing.Success, true
 	case r.Status == agents.StatusTimeout:
 		res.Outcome = fencing.Timeout
 	case r.Interrupted:

@@ -71,3 +71,17 @@ func TestFencing_ResumedAfterWatchdogTime(t *testing.T) {
 		t.Errorf("it ends with %v, want ErrPanic", victim.err)
 	}
 }
+
+// Exit code 2 says "the plug is off" only as the answer to a status. The agents' library also ends with it for wrong arguments.
+func TestFencing_ExitCode2(t *testing.T) {
+	for _, action := range []string{"reboot", "off"} {
+		h := newHarness(t, 3, pair("a", "stonith-action", action), primitive("power", "")+service, "")
+		h.run(30*time.Second, h.settled)
+		h.fence = func(string, agents.Request) (agents.Result, time.Duration) { return agents.Result{RC: 2}, hop }
+		h.follower().dead = true
+		h.run(30*time.Second, func() bool { return len(h.history()) > 0 })
+		if f := h.history()[0]; f.OK || f.Op != action {
+			t.Errorf("history %+v, want a failed %s", f, action)
+		}
+	}
+}

@@ -18,4 +18,5 @@ const (
 
 	LeaveClearsClaims = false // leave-clears-claims: what a node leaves running counts as stopped
 	NoStartCheck      = false // no-start-check: a dispatch is applied whatever the claims say
+	Exit2IsSuccess    = false // exit-2-is-success: a fence agent's exit code 2 confirms any operation, not only that a plug is off
 )
