@@ -16,7 +16,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          crm_simulate crm_standby crm_ticket crm_verify fence_disk crmadmin ha_logger iso8601 pacemakerd stonith_admin
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-strict test-lab lab-all test-services test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -27,6 +27,14 @@ build: ## bin/quorated, bin/crm and the compatibility names
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 	@for n in $(COMPAT); do ln -sf crm bin/$$n; done
 	@bin/crm --manuals bin/man && cp docs/dist/quorated.8 bin/man/
+
+CROSS ?= arm64 arm ppc64le s390x 386
+
+cross: ## compile the programs for the processors in CROSS, into bin/linux-ARCH/
+	@for arch in $(CROSS); do \
+	    echo "linux/$$arch"; \
+	    GOARCH=$$arch $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/linux-$$arch/ ./cmd/... || exit 1; \
+	done
 
 demo: build ## three nodes on loopback, a failover to watch (no root, under a minute); KEEP=1 leaves it running
 	@bin/quorate-lab demo $(if $(KEEP),--keep)
@@ -90,7 +98,7 @@ sim: ## the simulation with random faults for HOURS cluster-hours (default 10) o
 	@$(GO) test -c -o bin/simtest ./crm/lab/simtest
 	@cd crm/lab/simtest && ../../../bin/simtest -test.run '^TestHours$$' -test.timeout 0 -hours $(or $(HOURS),10) -from $(or $(FROM),0)
 
-sim-mutants: ## eight builds with one deliberate fault each: the simulation has to find every one within two minutes
+sim-mutants: ## builds with one deliberate fault each: the simulation has to find every one within two minutes
 	@sh .ci/mutants
 
 fidelity: build ## compares decisions with Pacemaker's scheduler corpus in ../shared; says so if there is none
@@ -109,8 +117,16 @@ install: ## after "make build"; DESTDIR, PREFIX, SYSCONFDIR and COMPAT_DIR are h
 uninstall: ## remove what "make install" put there, with the same settings; keys and state stay
 	@DESTDIR='$(DESTDIR)' PREFIX='$(PREFIX)' SYSCONFDIR='$(SYSCONFDIR)' COMPAT_DIR='$(COMPAT_DIR)' sh docs/dist/install.sh uninstall
 
-dist: build ## packages (deb, rpm, tar), checksums and a bill of materials in dist/; KEY=FILE signs them
+DIST_ARCHS ?= $(filter-out $(shell $(GO) env GOARCH),arm64)
+
+dist: build ## packages (deb, rpm, tar), checksums and a bill of materials in dist/, and for DIST_ARCHS (arm64) in dist/ARCH/; KEY=FILE signs them
+	@$(MAKE) --no-print-directory cross CROSS='$(DIST_ARCHS)' VERSION='$(VERSION)'
+	@for arch in $(DIST_ARCHS); do \
+	    GO='$(GO)' VERSION='$(VERSION)' KEY='$(KEY)' DIST_ARCH=$$arch PROGRAMS=bin/linux-$$arch sh .ci/dist && \
+	    rm -rf bin/linux-$$arch/dist && mv dist bin/linux-$$arch/dist || exit 1; \
+	done
 	@GO='$(GO)' VERSION='$(VERSION)' KEY='$(KEY)' sh .ci/dist
+	@for arch in $(DIST_ARCHS); do mv bin/linux-$$arch/dist dist/$$arch || exit 1; done
 
 clean: ## remove what build made
 	rm -rf bin dist

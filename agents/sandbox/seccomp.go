@@ -25,7 +25,7 @@ var groups = []struct {
 	{"clock", true, []uint32{unix.SYS_SETTIMEOFDAY, unix.SYS_CLOCK_SETTIME, unix.SYS_CLOCK_ADJTIME, unix.SYS_ADJTIMEX}},
 	{"debug", true, []uint32{unix.SYS_PTRACE, unix.SYS_PROCESS_VM_READV, unix.SYS_PROCESS_VM_WRITEV, unix.SYS_PIDFD_GETFD, unix.SYS_PERF_EVENT_OPEN}},
 	{"kernel", true, []uint32{unix.SYS_INIT_MODULE, unix.SYS_FINIT_MODULE, unix.SYS_DELETE_MODULE, unix.SYS_BPF, unix.SYS_ACCT, unix.SYS_SWAPON, unix.SYS_SWAPOFF}},
-	{"reboot", true, []uint32{unix.SYS_REBOOT, unix.SYS_KEXEC_LOAD, unix.SYS_KEXEC_FILE_LOAD}},
+	{"reboot", true, rebootCalls},
 	{"hostname", true, []uint32{unix.SYS_SETHOSTNAME, unix.SYS_SETDOMAINNAME}},
 	{"keyring", false, []uint32{unix.SYS_ADD_KEY, unix.SYS_REQUEST_KEY, unix.SYS_KEYCTL}},
 	{"io-uring", false, []uint32{unix.SYS_IO_URING_SETUP, unix.SYS_IO_URING_ENTER, unix.SYS_IO_URING_REGISTER}},

@@ -353,7 +353,7 @@ func (d *Directory) hash(path string, f *os.File, info os.FileInfo) (string, err
 	known, found := d.hashes[path]
 	d.mu.Unlock()
 	// Times of files have the grain of a kernel tick: a file changed just now may be changed again unseen.
-	settled := time.Since(time.Unix(id.ctime.Sec, id.ctime.Nsec)) > time.Second
+	settled := time.Since(time.Unix(id.ctime.Unix())) > time.Second
 	if found && known.id == id && settled {
 		return known.sum, nil
 	}

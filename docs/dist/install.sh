@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs what "make build" made, or removes it: install.sh install|uninstall. "make install" calls it, and so do the
-# packages. Settings come by the environment: DESTDIR, PREFIX (/usr), SYSCONFDIR (/etc), COMPAT_DIR (PREFIX/sbin).
+# packages. Settings come by the environment: DESTDIR, PREFIX (/usr), SYSCONFDIR (/etc), COMPAT_DIR (PREFIX/sbin),
+# PROGRAMS (bin): the folder below the checkout with the programs, for those of another processor.
 #
 # The programs agents call lie in PREFIX/libexec/quorate, whatever else is installed. COMPAT_DIR gets crm and the names of
 # Pacemaker's tools for people; files of other packages are never replaced there.
@@ -9,6 +10,7 @@ PREFIX=${PREFIX:-/usr}
 SYSCONFDIR=${SYSCONFDIR:-/etc}
 COMPAT_DIR=${COMPAT_DIR:-$PREFIX/sbin}
 DESTDIR=${DESTDIR:-}
+PROGRAMS=${PROGRAMS:-bin}
 top=$(cd "$(dirname "$0")/../.." && pwd)
 tools=$PREFIX/libexec/quorate
 share=$PREFIX/share/quorate
@@ -73,9 +75,9 @@ install_all() {
     free
     list=$(mktemp)
     trap 'rm -f "$list"' EXIT
-    put 0755 bin/quorated "$PREFIX/sbin/quorated"
-    put 0755 bin/crm "$tools/crm"
-    put 0755 bin/quorate-web "$tools/quorate-web"
+    put 0755 "$PROGRAMS/quorated" "$PREFIX/sbin/quorated"
+    put 0755 "$PROGRAMS/crm" "$tools/crm"
+    put 0755 "$PROGRAMS/quorate-web" "$tools/quorate-web"
     # Whole paths: the tool that makes the packages takes a link to a name beside it for a folder.
     for name in $names; do link "$tools/crm" "$tools/$name"; done
     for name in $typed; do link "$tools/crm" "$COMPAT_DIR/$name"; done
