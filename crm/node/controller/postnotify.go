@@ -196,17 +196,26 @@ func operationsEnded(s *command.State, n *command.Notification, roles roles) boo
 // dueBase is where the numbers of the actions begin by which the leader sends due notifications. No graph counts so far.
 const dueBase = 1 << 29
 
-// sendDue sends the notifications that no transition is about to send, and withdraws those that nobody needs any more.
-func (w *walker) sendDue() {
+// sendDue sends the notifications that no transition is about to send, and withdraws those that nobody needs any more. It is called before
+// the overtaken transitions go on, for the notifications that none of them has, and afterwards with ofTails for what they have left.
+func (w *walker) sendDue(ofTails bool) {
 	l := w.l
 	for i := range l.due {
 		due := &l.due[i]
+		owner := slices.IndexFunc(l.tails, func(t *tail) bool { return due.Term == l.term && t.transition == due.Transition })
+		if ofTails != (owner >= 0) {
+			continue
+		}
 		at := slices.IndexFunc(l.state.Notifications, func(n command.Notification) bool { return n.Same(due.Notification) })
 		if at < 0 || len(l.state.Notifications[at].Of) != len(due.Of) {
 			continue
 		}
 		to := l.state.Notifications[at].To
-		if slices.ContainsFunc(to, func(p command.Pending) bool { return l.inTransition[familyName(p.Resource)] }) {
+		if ofTails && slices.ContainsFunc(to, func(p command.Pending) bool { return l.tails[owner].kept[familyName(p.Resource)] }) {
+			continue
+		}
+		if !w.all { // the next decision knows better who needs it
+			w.holdFamily(to...)
 			continue
 		}
 		if len(due.probes) > 0 {
@@ -267,7 +276,7 @@ func (l *Leader) tailOffers(p *command.Pending) bool {
 	return false
 }
 
-// holdFamily keeps the present transition from changing what is related to the resources of these operations.
+// holdFamily keeps transitions from changing what is related to the resources of these operations.
 func (w *walker) holdFamily(ops ...command.Pending) {
 	if w.notifying == nil {
 		w.notifying = map[string][]command.Pending{}
@@ -278,25 +287,29 @@ func (w *walker) holdFamily(ops ...command.Pending) {
 	}
 }
 
-// holdForNotifications does that for the post-notifications under way that the present transition does not have, and so does not wait for.
-func (w *walker) holdForNotifications() {
-	for _, list := range [...][]command.Pending{w.l.state.Pending, w.dispatch.Actions} {
-		for i := range list {
-			p := &list[i]
-			if p.Task != "notify" || notifyType(p) != "post" {
-				continue
-			}
-			if _, own := w.l.inFlight[p.ID]; !own && w.l.awaited(*p) {
-				w.holdFamily(*p)
-			}
+// holdForNotifications does that for the post-notifications among operations that are under way.
+func (w *walker) holdForNotifications(list []command.Pending) {
+	for i := range list {
+		if p := &list[i]; p.Task == "notify" && notifyType(p) == "post" && w.l.awaited(*p) {
+			w.holdFamily(*p)
 		}
 	}
 }
 
-// awaitsNotifications lists what an action of the present transition has to wait for by holdFamily.
-func (w *walker) awaitsNotifications(a *transition.Action) []command.Pending {
-	if w.notifying == nil || a.Resource == nil || !changes(a.Task, 0) && a.Task != "notify" && !recurring(a) {
+// awaitsNotifications lists what an action has to wait for by holdFamily. The operations of its own transition are left to its graph, and
+// a post-notification waits for no other.
+func (w *walker) awaitsNotifications(a *transition.Action, own map[command.ActionID]int) (list []command.Pending) {
+	if w.notifying == nil || a.Resource == nil || !changes(a.Task, 0) && !recurring(a) && !preNotification(a) {
 		return nil
 	}
-	return w.notifying[w.l.family(a.Resource.ID)]
+	for _, p := range w.notifying[w.l.family(a.Resource.ID)] {
+		if _, mine := own[p.ID]; !mine {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+func preNotification(a *transition.Action) bool {
+	return a.Task == "notify" && attributesOf(a)(notifyPrefix+"type") == "pre"
 }

@@ -38,6 +38,10 @@ func (l *Leader) walk(wall time.Time) {
 		return // a cluster at rest
 	}
 	w := walker{l: l, wall: wall, handing: map[string]int{}, unheard: l.unheard(), sending: l.lostMigrations(), all: l.fresh || !l.dirty && !l.configured && l.asked == nil}
+	w.sendDue(false)
+	w.holdForNotifications(l.state.Pending)
+	w.holdForNotifications(w.dispatch.Actions)
+	sent := len(w.dispatch.Actions)
 	for _, t := range l.tails {
 		w.pass(t.progress, t.transition, t.inFlight, t.kept)
 		if w.all {
@@ -46,8 +50,8 @@ func (l *Leader) walk(wall time.Time) {
 	}
 	if w.all {
 		l.fresh = false
-		w.sendDue()
-		w.holdForNotifications()
+		w.sendDue(true)
+		w.holdForNotifications(w.dispatch.Actions[sent:])
 		w.pass(l.progress, l.transition, l.inFlight, nil)
 		l.setDeferred(w.deferred)
 	}
@@ -152,11 +156,11 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			if on := l.changing(a, inFlight); len(on) > 0 {
 				return w.deferFor(a, on...)
 			}
-			if on := w.awaitsNotifications(a); len(on) > 0 {
-				return w.deferFor(a, on...)
-			}
 		}
 		if present || stands {
+			if on := w.awaitsNotifications(a, inFlight); len(on) > 0 {
+				return w.deferFor(a, on...)
+			}
 			if on := search.holds(a); len(on) > 0 {
 				return w.deferFor(a, on...)
 			}
