@@ -32,6 +32,8 @@ type lineage struct {
 // peerLineage is what the newest message of a member has shown.
 type peerLineage struct {
 	diverged bool
+	// settled says that it has the same history, and that the state says nothing else.
+	settled bool
 	// answerAt is the earliest time for the next message to a member that has diverged.
 	answerAt membership.Instant
 }
@@ -101,12 +103,15 @@ func (n *Node) checkLineage(m *raftpb.Message) error {
 		return fmt.Errorf("%w: %w", replica.ErrMessage, err)
 	}
 	from := membership.RaftID(m.GetFrom())
-	member := n.con.state.MemberByRaftID(m.GetFrom())
 	was := n.diverged(from)
 	diverged := was // a snapshot has no tag; other messages come before it
 	if tagged {
 		diverged = tag.divergesFrom(tagOf(n.con.state))
 	}
+	if !diverged && n.lineage.peers[from].settled {
+		return nil // the usual case, which must not cost a search among the members
+	}
+	member := n.con.state.MemberByRaftID(m.GetFrom())
 	if member != nil {
 		n.sawLineage(member, diverged)
 	}
@@ -126,7 +131,7 @@ func (n *Node) checkLineage(m *raftpb.Message) error {
 func (n *Node) sawLineage(member *command.Member, diverged bool) {
 	id := membership.RaftID(member.RaftID)
 	p := n.lineage.peers[id]
-	p.diverged = diverged
+	p.diverged, p.settled = diverged, !diverged && !member.Diverged
 	n.lineage.peers[id] = p
 	if member.Diverged != diverged {
 		n.proposeLineage(&command.Entry{Kind: command.KindDivergence, Divergence: &command.Divergence{RaftID: member.RaftID, Diverged: diverged}})

@@ -443,10 +443,7 @@ func (l *Log) Save(s replica.Save) error {
 	if err := l.commit(s, nil); err != nil {
 		return l.fail("save", err)
 	}
-	if s.Snapshot != nil || l.reserved == 0 {
-		l.reserveSnapshot() // first, since the former snapshot has just given its blocks back
-	}
-	l.reserveEntries()
+	l.renewReserve(s.Snapshot != nil)
 	return nil
 }
 

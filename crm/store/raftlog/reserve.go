@@ -2,6 +2,7 @@ package raftlog
 
 import (
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
 
@@ -25,18 +26,28 @@ const (
 	snapshotReserve = 1 << 20
 )
 
-// reserveEntries renews the room ahead of the used bytes of logFile when a quarter of it is gone. The caller holds saving.
+// renewReserve follows each save. The caller holds saving.
+func (l *Log) renewReserve(newSnapshot bool) {
+	if newSnapshot || l.reserved == 0 {
+		l.reserveSnapshot() // first, since the former snapshot has just given its blocks back
+	}
+	l.reserveEntries()
+}
+
+// reserveEntries renews the room ahead of the used bytes of logFile when a quarter of it is gone.
 func (l *Log) reserveEntries() {
 	if l.used+entryReserve*3/4 <= l.reserved {
 		return
 	}
-	if allocate(filepath.Join(l.dir, logFile), 0, l.used+entryReserve) == nil {
+	switch err := allocate(filepath.Join(l.dir, logFile), 0, l.used+entryReserve); {
+	case err == nil:
 		l.reserved = l.used + entryReserve
+	case errors.Is(err, unix.EOPNOTSUPP):
+		l.reserved = math.MaxInt64 // no later save need try it
 	}
 }
 
-// reserveSnapshot makes room for the next snapshot. The present one gets as much, which it leaves to the one after that. The
-// caller holds saving.
+// reserveSnapshot makes room for the next snapshot. The present one gets as much, which it leaves to the one after that.
 func (l *Log) reserveSnapshot() {
 	m := &l.view.snapshot
 	size := 2*int64(m.size) + snapshotReserve
