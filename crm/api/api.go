@@ -406,6 +406,9 @@ type StopReply struct {
 	Unfinished []string `json:"unfinished,omitempty"`
 }
 
+// SplitBrain begins each of Local.Troubles that says that two parts of the cluster have continued apart.
+const SplitBrain = "split brain: "
+
 // Lost is a node that went. One that left in order had stopped its services before.
 type Lost struct {
 	Node     string    `json:"node"`

@@ -651,9 +651,7 @@ func (d *instance) local() api.Local {
 		}
 	}
 	out.Lost = d.timings.away()
-	if text := d.net.rivals.warning(); text != "" {
-		out.Troubles = append(out.Troubles, text)
-	}
+	out.Troubles = append(out.Troubles, d.net.splitBrains(out.Quorate)...)
 	out.Warnings = append(out.Warnings, out.Troubles...)
 	d.net.describe(&out)
 	d.routes(&out, config)

@@ -769,12 +769,8 @@ func (n *network) describe(out *api.Local) {
 		out.Waits = fmt.Sprintf("this machine has none of the addresses of %s, and members answer no other: give it one of them. "+
 			"If it was removed, it is told as soon as a join token is open (\"crm cluster token create\" on a member)", n.d.name)
 	}
-	if text := n.doubts(); text != "" {
-		if out.Waits != "" {
-			out.Waits = text // to recover without the others would be wrong
-		} else {
-			out.Warnings = append(out.Warnings, text)
-		}
+	if text := n.doubts(); text != "" && !out.Quorate {
+		out.Waits = text // to recover without the others would be wrong
 	}
 	for i := range out.Peers {
 		for _, m := range n.layout.members {

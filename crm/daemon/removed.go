@@ -312,9 +312,8 @@ func removedBy(members []node.Known, self membership.NodeID, say map[membership.
 	return 2*said > others
 }
 
-// doubts says which members have dismissed this node while the others have not answered; "" = none. The caller holds mu.
-func (n *network) doubts() string {
-	var say, silent []string
+// dismissedBy names the other members that say that this node was removed, and those that do not. The caller holds mu.
+func (n *network) dismissedBy() (say, silent []string) {
 	for _, m := range n.layout.members {
 		switch {
 		case m.Node == n.d.id.ID:
@@ -324,6 +323,12 @@ func (n *network) doubts() string {
 			silent = append(silent, m.Name)
 		}
 	}
+	return say, silent
+}
+
+// doubts says which members have dismissed this node while the others have not answered; "" = none. The caller holds mu.
+func (n *network) doubts() string {
+	say, silent := n.dismissedBy()
 	if len(say) == 0 {
 		return ""
 	}
@@ -340,7 +345,7 @@ func (d *instance) acceptsRemoval(e *command.Entry) bool {
 	d.net.mu.Lock()
 	doubts := d.net.doubts()
 	d.net.mu.Unlock()
-	if d.net.rivals.warning() == "" && (doubts == "" || d.local().Quorate) {
+	if doubts == "" && d.net.rivals.warning() == "" {
 		return false
 	}
 	d.note("stop", addWho(map[string]any{"actor": e.Actor, "name": d.name}, e.Who))

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/transport/keyring"
@@ -157,6 +158,24 @@ func (r *rivals) warning() string {
 		return ""
 	}
 	slices.Sort(names)
-	return fmt.Sprintf("split brain: a recovery removed %s from this cluster, but the daemon runs on there with another history, and "+
-		"resources may be active twice; choose the side to give up, and run on each of its nodes: crm cluster leave", strings.Join(names, ", "))
+	return api.SplitBrain + fmt.Sprintf("a recovery removed %s from this cluster, but the daemon runs on there with another history, and "+
+		"%s", strings.Join(names, ", "), chooseSide)
+}
+
+// chooseSide ends a report of a split brain in which one side has removed the other.
+const chooseSide = "resources may be active twice; choose the side to give up, and run on each of its nodes: crm cluster leave"
+
+// splitBrains reports those that no raft message shows: nodes that were removed here and run on, and members that have removed
+// this node although it has quorum.
+func (n *network) splitBrains(quorate bool) (list []string) {
+	if text := n.rivals.warning(); text != "" {
+		list = append(list, text)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if say, _ := n.dismissedBy(); quorate && len(say) > 0 {
+		list = append(list, api.SplitBrain+fmt.Sprintf("%s has quorum, but was removed from the cluster according to %s, and %s",
+			n.d.name, strings.Join(say, ", "), chooseSide))
+	}
+	return list
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/membership"
 )
 
@@ -11,7 +12,7 @@ import (
 func (n *Node) Warnings() []string {
 	var list []string
 	for _, name := range n.DivergedMembers() {
-		list = append(list, fmt.Sprintf("split brain: %s and %s have different histories since a recovery, and resources may be active on both; "+
+		list = append(list, api.SplitBrain+fmt.Sprintf("%s and %s have different histories since a recovery, and resources may be active on both; "+
 			"choose the side to keep, and remove the other there, which stops its resources (here: crm cluster remove %[2]s)", n.cfg.Name, name))
 	}
 	if n.twins.alarm != "" {

@@ -425,6 +425,10 @@ func (o *Outlook) settings() (out []notice) {
 	}
 	if o.Local != nil {
 		for _, text := range o.Local.Warnings {
+			if strings.HasPrefix(text, api.SplitBrain) {
+				out = append(out, notice{Level: levelAct, What: text})
+				continue
+			}
 			look(text, "", "")
 		}
 	}
