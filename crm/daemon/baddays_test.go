@@ -579,14 +579,14 @@ func TestCheckDisk(t *testing.T) {
 	free := func(n uint64, err error) func(string) (uint64, error) {
 		return func(string) (uint64, error) { return n, err }
 	}
-	if err := checkDisk("/x", free(minFree, nil)); err != nil {
+	if err := checkDisk("/x", minFree, free(minFree, nil)); err != nil {
 		t.Errorf("checkDisk() = %v with enough space", err)
 	}
-	err := checkDisk("/x", free(minFree-1, nil))
+	err := checkDisk("/x", minFree, free(minFree-1, nil))
 	if err == nil || !strings.Contains(err.Error(), "disk of /x is full") || !strings.Contains(err.Error(), "make room") {
 		t.Errorf("checkDisk() = %v, want a line that says what to do", err)
 	}
-	if err := checkDisk("/x", free(0, os.ErrPermission)); !errors.Is(err, os.ErrPermission) {
+	if err := checkDisk("/x", minFree, free(0, os.ErrPermission)); !errors.Is(err, os.ErrPermission) {
 		t.Errorf("checkDisk() = %v", err)
 	}
 	if n, err := freeSpace(t.TempDir()); err != nil || n == 0 {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/transport"
 )
 
@@ -20,6 +21,8 @@ const (
 	// minFree is what must be free on the disk of the state to start, unless the raft log has its reserve: the raft log and the audit log grow in steps
 	// of a few megabytes, and a node whose disk is full ends.
 	minFree = 32 << 20
+	// minFreeBesideReserve is what must be free otherwise, for the runner's own files.
+	minFreeBesideReserve = 1 << 20
 	// maxJoinClock is how far the clock of a joining node may be off. Certificates begin that much in the past.
 	maxJoinClock = 5 * time.Minute
 )
@@ -27,14 +30,22 @@ const (
 // builtAfter is a moment that every right clock is past.
 var builtAfter = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
+// neededToStart is how many bytes must be free on the disk of the state.
+func (p Paths) neededToStart() uint64 {
+	if raftlog.HasReserve(p.logDir()) {
+		return minFreeBesideReserve
+	}
+	return minFree
+}
+
 // checkDisk refuses to start where too little is free to write a log.
-func checkDisk(dir string, free func(string) (uint64, error)) error {
+func checkDisk(dir string, needed uint64, free func(string) (uint64, error)) error {
 	n, err := free(dir)
 	if err != nil {
 		return fmt.Errorf("free space of %s: %w", dir, err)
 	}
-	if n < minFree {
-		return fmt.Errorf("the disk of %s is full: %d MiB are free and %d MiB are needed to start; make room there, and start again (nothing was changed)", dir, n>>20, minFree>>20)
+	if n < needed {
+		return fmt.Errorf("the disk of %s is full: %d MiB are free and %d MiB are needed to start; make room there, and start again (nothing was changed)", dir, n>>20, needed>>20)
 	}
 	return nil
 }

@@ -31,7 +31,6 @@ import (
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/audit/integrity"
 	"github.com/quorate/quorate/crm/base/version"
-	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/fencing/device"
 	"github.com/quorate/quorate/fencing/watchdog"
 )
@@ -97,7 +96,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if err := makeFolders(p, cred); err != nil {
 		return err
 	}
-	if err := checkDisk(p.Var, freeSpace); err != nil && !raftlog.HasReserve(p.logDir()) {
+	if err := checkDisk(p.Var, p.neededToStart(), freeSpace); err != nil {
 		return err
 	}
 	// No run waits for the disk or fails with it: its record is queued, and its journal is in memory.

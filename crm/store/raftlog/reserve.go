@@ -24,6 +24,8 @@ const (
 	entryReserve = 16 << 20
 	// snapshotReserve is the room for the next snapshot beyond twice the size of the present one.
 	snapshotReserve = 1 << 20
+	// allocateStep is how much is asked for at a time on a disk that is nearly full.
+	allocateStep = 64 << 10
 )
 
 // renewReserve follows each save. The caller holds saving.
@@ -39,7 +41,7 @@ func (l *Log) reserveEntries() {
 	if l.used+entryReserve*3/4 <= l.reserved {
 		return
 	}
-	switch err := allocate(filepath.Join(l.dir, logFile), 0, l.used+entryReserve); {
+	switch err := allocate(filepath.Join(l.dir, logFile), 0, l.reserved, l.used+entryReserve); {
 	case err == nil:
 		l.reserved = l.used + entryReserve
 	case errors.Is(err, unix.EOPNOTSUPP):
@@ -51,9 +53,9 @@ func (l *Log) reserveEntries() {
 func (l *Log) reserveSnapshot() {
 	m := &l.view.snapshot
 	size := 2*int64(m.size) + snapshotReserve
-	_ = allocate(filepath.Join(l.dir, spareFile), os.O_CREATE, size)
+	_ = allocate(filepath.Join(l.dir, spareFile), os.O_CREATE, 0, size)
 	if m.index > 0 {
-		_ = allocate(filepath.Join(l.dir, snapshotName(m.index, m.term)), 0, size)
+		_ = allocate(filepath.Join(l.dir, snapshotName(m.index, m.term)), 0, 0, size)
 	}
 }
 
@@ -79,13 +81,19 @@ func fillSpare(f *os.File, name string, header, data []byte) error {
 	return syncDir(filepath.Dir(name))
 }
 
-// allocate gives a file the blocks for its first size bytes, and leaves its length as it is.
-func allocate(name string, flag int, size int64) error {
+// allocate gives a file the blocks for a range of bytes, or as many of them as are free, and leaves its length as it is.
+func allocate(name string, flag int, from, to int64) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|flag, 0o600)
 	if err != nil {
 		return err
 	}
-	err = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, size)
+	err = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, from, to-from)
+	if errors.Is(err, unix.ENOSPC) {
+		// Some file systems give all or nothing.
+		for from < to && unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_KEEP_SIZE, from, allocateStep) == nil {
+			from += allocateStep
+		}
+	}
 	if cerr := f.Close(); err == nil {
 		err = cerr
 	}

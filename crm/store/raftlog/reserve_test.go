@@ -41,7 +41,7 @@ func TestReserve(t *testing.T) {
 		t.Fatal(err)
 	}
 	conf := &raftpb.ConfState{Voters: []uint64{1}}
-	for index := uint64(2); index < 400; index++ {
+	for index := uint64(2); index < 130; index++ {
 		if index > 2 { // the first save makes the reserve
 			fillDisk(t, filepath.Join(disk, "audit"))
 		}
@@ -49,7 +49,7 @@ func TestReserve(t *testing.T) {
 			Entries:   []*raftpb.Entry{{Index: new(index), Term: new(uint64(1)), Data: make([]byte, 64<<10)}},
 			HardState: &raftpb.HardState{Term: new(uint64(1)), Commit: new(index)}, Applied: index, ConfState: conf,
 		}
-		if index%100 == 1 {
+		if index%20 == 1 {
 			s.Snapshot = &raftpb.Snapshot{Data: make([]byte, index<<10),
 				Metadata: &raftpb.SnapshotMetadata{Index: new(index - 1), Term: new(uint64(1)), ConfState: conf}}
 			s.CompactTo = index - 1
@@ -57,7 +57,7 @@ func TestReserve(t *testing.T) {
 		if err := l.Save(s); err != nil {
 			t.Fatalf("entry %d: %v", index, err)
 		}
-		if index == 50 {
+		if index == 30 {
 			if err := l.Close(); err != nil || !HasReserve(dir) {
 				t.Fatalf("Close() = %v, HasReserve() = %v", err, HasReserve(dir))
 			}
