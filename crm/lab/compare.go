@@ -138,7 +138,7 @@ func besidePeer(r *report, b *bench) {
 	r.compared(b, "a configuration change by `crm_resource`", "ms", r.cfg.Times, func() (float64, error) {
 		return b.calls(10, "crm_resource --resource s0 --meta --set-parameter lab --parameter-value")
 	})
-	if _, err := b.grow(100, "10s", time.Minute); err != nil {
+	if _, err := b.grow(100, "10s", 3*time.Minute); err != nil {
 		r.failed = append(r.failed, err)
 		return
 	}
