@@ -29,7 +29,11 @@ func (q quorate) define(n int, interval string) error {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		return err
 	}
-	_, err := q.crm(q.nodes[0], "apply", "--yes", file)
+	h, err := q.nodes[0].powered()
+	if err != nil {
+		return err
+	}
+	_, err = h.exec(2*time.Minute, filepath.Join(q.bin, "crm"), "apply", "--yes", file)
 	return err
 }
 
