@@ -415,6 +415,7 @@ type Lost struct {
 	Time     time.Time `json:"time"`  // when the cluster knew
 	Index    uint64    `json:"index"` // of the state that says so
 	Services []string  `json:"services,omitempty"`
+	Promoted []string  `json:"promoted,omitempty"` // those of them that were promoted there
 }
 
 // Deferral is something that the cluster wants and does not begin yet.

@@ -39,6 +39,7 @@ const (
 	PathExplain     = "/v2/explain"
 	PathPlan        = "/v2/configuration/plan"
 	PathApply       = "/v2/configuration/apply"
+	PathResults     = "/v2/operations/results"
 	PathEvents2     = "/v2/events"
 	PathAccess2     = "/v2/access"
 	PathAgents2     = "/v2/agents"
@@ -63,6 +64,7 @@ var Routes = []Route{
 	{Endpoint: Endpoint{"GET", PathResources, acl.StatusRead, "Resources with where they are active; groups and clones have theirs in them."}, Out: []Resource{}},
 	{Endpoint: Endpoint{"GET", PathFailures, acl.StatusRead, "Operations that failed and were not cleaned up."}, Out: []Failure{}},
 	{Endpoint: Endpoint{"GET", PathOperations, acl.StatusRead, "Operations that are under way."}, Out: []Operation{}},
+	{Endpoint: Endpoint{"GET", PathResults, acl.StatusRead, "The results of operations among the newest 2,000 or more events, which the node keeps."}, Out: Results{}},
 	{Endpoint: Endpoint{"POST", PathResourceDo, "", "Start, stop, restart, move or clean up a resource, or have the cluster manage it or leave it alone. It answers when the order is recorded; events tell what comes of it. A restart answers when the resource runs again."},
 		In: ResourceOrder{}, Out: ProposeReply{}},
 	{Endpoint: Endpoint{"POST", PathNodeOrder, "", "Put a node in or out of standby or maintenance, have it fenced, or confirm that it is off."}, In: NodeOrder{}, Out: ProposeReply{}},
@@ -182,6 +184,12 @@ type Operation struct {
 	Decision string    `json:"decision"`         // TERM.TRANSITION, as in decisions
 	Since    time.Time `json:"since"`
 	Reason   string    `json:"reason,omitempty"`
+}
+
+// Results are those of the newest operations.
+type Results struct {
+	From       uint64  `json:"from"`       // index from which on all are there; 0 = none is kept
+	Operations []Event `json:"operations"` // events of the kind operation, oldest first
 }
 
 // Client is a program that follows events or messages.

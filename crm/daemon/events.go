@@ -134,6 +134,9 @@ func (e *events) next(ctx context.Context, c server.Cursor) ([]server.EncodedEve
 	for {
 		e.mu.Lock()
 		wake, index, end := e.wake, e.index, e.first+uint64(len(e.list))
+		if c.Oldest {
+			c = server.Cursor{Place: e.first, Follows: true}
+		}
 		if !c.Follows && c.Index == 0 {
 			c = server.Cursor{Index: index, Place: end, Follows: true}
 		}

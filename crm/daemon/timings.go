@@ -131,7 +131,8 @@ func (t *timings) happened(before, after *command.State, list []api.Event) {
 			delete(t.gone, m.Name)
 		case old != nil && old.Online:
 			f := &failover{sign: now, known: now, index: after.Index, services: active(before.Document, m.Name)}
-			t.gone[m.Name] = api.Lost{Node: m.Name, Time: now.UTC().Truncate(time.Second), Index: after.Index, Services: slices.Sorted(maps.Keys(f.services))}
+			t.gone[m.Name] = api.Lost{Node: m.Name, Time: now.UTC().Truncate(time.Second), Index: after.Index, Services: slices.Sorted(maps.Keys(f.services)),
+				Promoted: promotedOn(before.Document, m.Name)}
 			if len(f.services) == 0 {
 				continue // it left in order, or ran nothing
 			}
@@ -186,4 +187,23 @@ func active(doc *cib.Document, node string) map[string]bool {
 		}
 	}
 	return out
+}
+
+// promotedOn are the services that were promoted on a node, by the newest operation of each.
+func promotedOn(doc *cib.Document, node string) (ids []string) {
+	n := doc.Status.Node(node)
+	if n == nil {
+		return nil
+	}
+	for _, h := range n.History {
+		if !h.Active() {
+			continue
+		}
+		newest := slices.MaxFunc(h.Operations, func(a, b cib.HistoryOp) int { return cmp.Compare(a.CallID, b.CallID) })
+		rc := agents.ExitCode(newest.RC)
+		if newest.Operation == string(agents.OpPromote) || rc == agents.RCRunningPromoted || rc == agents.RCDegradedPromoted {
+			ids = append(ids, h.ID)
+		}
+	}
+	return ids
 }

@@ -222,7 +222,7 @@ func (o *Outlook) moved(l *api.Lost) string {
 		}
 		if c := cloneOf(r); c != nil { // its other instances run where they ran, and one of them may be promoted now
 			r = promoted(c)
-			if r == nil {
+			if r == nil || !slices.Contains(l.Promoted, id) {
 				continue
 			}
 			id = c.ID + " (promoted)"

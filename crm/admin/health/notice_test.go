@@ -107,3 +107,18 @@ func TestNotices_Homeless(t *testing.T) {
 		t.Errorf("of a service that was stopped: %+v", list)
 	}
 }
+
+// The loss of a replica is no move of the primary.
+func TestNotices_LostReplica(t *testing.T) {
+	t.Parallel()
+	o := lostNode()
+	clone := &model.Resource{ID: "pgs", Kind: cib.Clone}
+	clone.Children = []*model.Resource{{ID: "pg:0", ConfigID: "pg", Kind: cib.Primitive, Parent: clone, Role: model.RolePromoted, Active: o.Cluster.Nodes[:1]}}
+	o.Cluster.Resources = []*model.Resource{clone}
+	if text := o.moved(&api.Lost{Services: []string{"pg"}}); text != "" {
+		t.Errorf("of a replica: %s", text)
+	}
+	if text := o.moved(&api.Lost{Services: []string{"pg"}, Promoted: []string{"pg"}}); !strings.Contains(text, "pgs (promoted) on alpha") {
+		t.Errorf("of the primary: %s", text)
+	}
+}

@@ -213,3 +213,8 @@ func (c *Client) Plan(ctx context.Context, d api.Definition) (api.Plan, error) {
 func (c *Client) Apply(ctx context.Context, r api.ApplyRequest) (api.ApplyReply, error) {
 	return ask2[api.ApplyReply](ctx, c, "POST", api.PathApply, r)
 }
+
+// Results returns those of the newest operations.
+func (c *Client) Results(ctx context.Context) (api.Results, error) {
+	return ask2[api.Results](ctx, c, "GET", api.PathResults, nil)
+}

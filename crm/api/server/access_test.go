@@ -150,7 +150,8 @@ func TestAccess_EachEndpoint(t *testing.T) {
 		api.PathAccess2: "monitor reader operator fencer admin security auditor nobody", api.PathAgents2: "reader admin", api.PathMetadata2: "reader admin",
 		api.PathCertificates: "GET: admin security auditor; POST: security", api.PathRevoke: "security", api.PathAudit: "security auditor", api.PathTrace: "admin",
 		api.PathToken2: "security", api.PathRun2: "admin", api.PathAlert2: "admin", api.PathResourceDo: "operator admin", api.PathNodeOrder: "operator admin",
-		api.PathTicketOrder: "admin", api.PathVerdict: "monitor reader operator fencer admin security auditor",
+		api.PathTicketOrder: "admin", api.PathResults: "monitor reader operator fencer admin security auditor",
+		api.PathVerdict: "monitor reader operator fencer admin security auditor",
 		api.PathExplain: "reader operator admin security auditor", api.PathPlan: "reader operator admin security auditor",
 		api.PathApply: "", // the definition below removes the resources and the roles, which no one role may
 	}

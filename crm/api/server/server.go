@@ -66,6 +66,8 @@ type Cursor struct {
 	// Follows says that it goes on from Place, a number that only the node knows which gave it.
 	Follows bool
 	Place   uint64
+	// Oldest begins with the oldest event that is kept.
+	Oldest bool
 }
 
 // Config of a Server.

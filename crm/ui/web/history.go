@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/history"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
@@ -17,7 +19,7 @@ import (
 // moment is one line of the time line.
 type moment struct {
 	Time     time.Time `json:"time"`
-	Kind     string    `json:"kind"` // change, decision, failure, fencing, operation
+	Kind     string    `json:"kind"` // change, done, decision (not known to be done), failure, fencing, operation
 	Text     string    `json:"text"`
 	Decision string    `json:"decision,omitempty"` // id, of which the page can show the cluster as it was
 	Bad      bool      `json:"bad,omitempty"`
@@ -44,11 +46,15 @@ func (s *Server) history(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	return moments(st, decisions, r.URL.Query().Get("of"))
+	results, err := s.client.Results(r.Context())
+	if err != nil && admin.Code(err) != api.CodeNotFound { // a daemon of an earlier release keeps none
+		return nil, err
+	}
+	return moments(st, history.Steps(decisions, &results, st.Fencing), r.URL.Query().Get("of"))
 }
 
 // moments puts together what is known of the past, of all or of one resource or node.
-func moments(st *command.State, decisions []api.Decision, of string) ([]moment, error) {
+func moments(st *command.State, steps []history.Step, of string) ([]moment, error) {
 	out := []moment{}
 	for _, c := range st.Changes {
 		text := fmt.Sprintf("%s changed %s", c.Who(), strings.Join(c.Objects, ", "))
@@ -67,11 +73,13 @@ func moments(st *command.State, decisions []api.Decision, of string) ([]moment, 
 		}
 		out = append(out, moment{Time: time.UnixMilli(f.Ended), Kind: "fencing", Text: text, Bad: !f.OK, place: place{index: f.Index}})
 	}
-	for _, d := range decisions {
-		if len(d.Changes) > 0 || d.Error != "" {
-			out = append(out, moment{Time: d.Time.Local(), Kind: "decision", Text: strings.TrimSpace(strings.Join(append(slices.Clone(d.Changes), d.Error), "\n")), Decision: d.ID, Bad: d.Error != "",
-				place: place{index: d.Index, behind: true}})
+	for _, step := range steps {
+		d, kind := step.Decision, "done"
+		if step.Unconfirmed || d.Error != "" {
+			kind = "decision"
 		}
+		text := strings.TrimSpace(strings.Join(step.Lines, "\n") + "\n" + d.Error)
+		out = append(out, moment{Time: d.Time.Local(), Kind: kind, Text: text, Decision: d.ID, Bad: d.Error != "", place: place{index: d.Index, behind: true}})
 	}
 	view, err := policy.Read(policy.Input{Document: command.PolicyDocument(st, ""), Now: time.Now(), Quorate: true})
 	if err != nil {

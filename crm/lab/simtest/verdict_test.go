@@ -1,0 +1,83 @@
+package simtest
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/health"
+	"github.com/quorate/quorate/crm/api"
+)
+
+// verdictDelay is how long a fault may go unnoticed: the dead time, a monitor's interval, and an election.
+const verdictDelay = 8 * time.Second
+
+// verdict is what the leader says of the cluster, or nil if there is none.
+func (w *world) verdict() *api.Verdict {
+	m := w.leader()
+	if m == nil {
+		return nil
+	}
+	view := admin.NewView(m.proc.n.State(), &api.Local{Node: m.name, Leader: m.name, Quorate: true}, m.name)
+	v, err := health.Judge(view, m.proc.wall())
+	w.want(err == nil, "the verdict: %v", err)
+	return v
+}
+
+// serves reports whether a service really works on some machine.
+func (w *world) serves(name string) bool {
+	return slices.ContainsFunc(w.machines, func(m *machine) bool {
+		s := m.services[name]
+		return m.on && s != nil && s.active && s.settled && !s.broken
+	})
+}
+
+// Goal: the verdict agrees with the truth. Method: faults that keep services down; once the detection time has passed,
+// each service that the machines do not provide is named as down, and the cluster is not healthy.
+func TestVerdict_AgainstTheTruth(t *testing.T) {
+	for name, fault := range map[string]func(w *world, m *machine){
+		"a lost node cannot be fenced": func(w *world, m *machine) {
+			w.power.refuse = true
+			w.dark(m)
+		},
+		"a service fails and starts nowhere": func(w *world, m *machine) {
+			for _, other := range w.machines {
+				other.service("solo").noStart = true
+			}
+			m.service("solo").broken = true
+		},
+		"a service fails under a runner that hangs": func(w *world, m *machine) {
+			w.power.refuse = true
+			m.frozen, m.service("solo").broken = true, true
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg := Config{Seed: 1, Nodes: 3, kind: fencePlain, script: func(w *world) {
+				v := w.verdict()
+				w.want(v != nil && len(v.Down) == 0 && len(health.NeedsPerson(v)) == 0, "at rest: %+v", v)
+				m := w.machineByName(w.ledger.holders("solo")[0])
+				fault(w, m)
+				judged, served := 0, map[string]time.Duration{}
+				for began := w.now; w.now < began+20*time.Second && w.run(w.now+time.Second); {
+					for _, name := range exclusives {
+						if w.serves(name) {
+							served[name] = w.now
+						}
+						if w.now-max(served[name], began) < verdictDelay {
+							continue
+						}
+						if v := w.verdict(); v != nil {
+							judged++
+							// What a runner that hangs has not seen cannot be named.
+							w.want(v.Health != api.Healthy && (slices.Contains(v.Down, name) || m.frozen && v.Health == api.Critical), "%s is down: %+v", name, v)
+						}
+					}
+				}
+				w.want(judged > 0, "no service was down for long")
+				w.power.refuse, m.noPower = false, false
+			}}
+			fail(t, simulate(t, cfg), cfg)
+		})
+	}
+}
