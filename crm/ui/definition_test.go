@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/crm/admin/drill"
 	"github.com/quorate/quorate/crm/api"
 )
 
@@ -103,13 +104,14 @@ func TestPlan_API(t *testing.T) {
 	}
 }
 
-// A service that is restarted in place, because what it needs was lost, is down too.
+// A service that is restarted in place, because what it needs was lost, is down too, and waits for the fencing as that does.
 func TestDrill_RestartedInPlace(t *testing.T) {
 	c := newCluster(t, protected)
-	for line := range strings.Lines(c.must("crm drill node b")) {
-		if strings.HasPrefix(line, "web") && strings.Contains(line, "at most") {
-			return
-		}
+	worst := map[string]int64{}
+	for _, s := range decode[struct{ Results []drill.Result }](t, c.must("crm drill node b --output json")).Results[0].Services {
+		worst[s.Resource] = s.Worst
 	}
-	t.Errorf("web has no downtime:\n%s", c.must("crm drill node b"))
+	if worst["db"] == 0 || worst["web"] <= worst["db"] {
+		t.Errorf("at worst: %v", worst)
+	}
 }

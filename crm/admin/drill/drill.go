@@ -139,6 +139,8 @@ func downtime(places []string, s Scenario, up forecast.Span, outage func(node st
 			down = forecast.Longer(down, forecast.Span{Usual: s.Before + up.Usual, Worst: s.Before + up.Worst, Guessed: up.Guessed})
 		case o == nil:
 			return forecast.Span{} // it goes on there
+		case o.Fenced: // it stops at once, and starts when what it needs is back
+			down = forecast.Longer(down, forecast.Span{Usual: s.Before + o.Usual, Worst: s.Before + o.Worst, Guessed: o.Guessed})
 		default:
 			down = forecast.Longer(down, o.Span)
 		}

@@ -28,6 +28,8 @@ type Span struct {
 	Worst time.Duration
 	// Guessed says that not all operations are on record, so that it may well take longer than Usual.
 	Guessed bool
+	// Fenced says that it also has the wait for a fencing, whose time is not known here: the caller adds it.
+	Fenced bool
 }
 
 // Expected is the usual time if all of it is on record, and else the worst.
@@ -39,12 +41,12 @@ func (s Span) Expected() time.Duration {
 }
 
 func (s Span) plus(o Span) Span {
-	return Span{s.Usual + o.Usual, s.Worst + o.Worst, s.Guessed || o.Guessed}
+	return Span{s.Usual + o.Usual, s.Worst + o.Worst, s.Guessed || o.Guessed, s.Fenced || o.Fenced}
 }
 
 // Longer returns the longer of two spans, for the usual and for the worst case apart.
 func Longer(s, o Span) Span {
-	return Span{max(s.Usual, o.Usual), max(s.Worst, o.Worst), s.Guessed || o.Guessed}
+	return Span{max(s.Usual, o.Usual), max(s.Worst, o.Worst), s.Guessed || o.Guessed, s.Fenced || o.Fenced}
 }
 
 // Outage is a primitive that stops, or loses its promotion, on a node.

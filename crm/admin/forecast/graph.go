@@ -38,6 +38,9 @@ func recordedTimes(doc *cib.Document) map[operation]time.Duration {
 
 // took is how long an action takes. What is no single operation of an agent takes no time.
 func took(recorded map[operation]time.Duration, a *transition.Action) Span {
+	if a.Fencing() {
+		return Span{Fenced: true}
+	}
 	interval, _ := a.Attr("CRM_meta_interval")
 	if a.Kind != transition.ResourceOp || a.Task == "cancel" || interval != "" && interval != "0" {
 		return Span{}

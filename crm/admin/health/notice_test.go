@@ -112,7 +112,7 @@ func TestNotices_Homeless(t *testing.T) {
 func TestNotices_LostReplica(t *testing.T) {
 	t.Parallel()
 	o := lostNode()
-	clone := &model.Resource{ID: "pgs", Kind: cib.Clone}
+	clone := &model.Resource{ID: "pgs", Kind: cib.Clone, Clone: &model.Clone{Promotable: true}}
 	clone.Children = []*model.Resource{{ID: "pg:0", ConfigID: "pg", Kind: cib.Primitive, Parent: clone, Role: model.RolePromoted, Active: o.Cluster.Nodes[:1]}}
 	o.Cluster.Resources = []*model.Resource{clone}
 	if text := o.moved(&api.Lost{Services: []string{"pg"}}); text != "" {

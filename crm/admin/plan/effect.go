@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/failover"
 	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
 )
 
@@ -29,11 +31,35 @@ func Foresee(before, after *admin.View) (*Effect, error) {
 		return nil, err
 	}
 	e := &Effect{Summary: f.First.Summary(), Weakens: health.Weakening(before, after, now)}
+	fencing := fencingTime(after, e.Summary, now)
+	for i := range f.Outages {
+		if o := &f.Outages[i]; o.Fenced {
+			o.Worst, o.Guessed = o.Worst+fencing, true
+		}
+	}
 	e.Interrupted = interruptions(e.Summary, f.Outages)
 	if err != nil {
 		e.Weakens = append(e.Weakens, err.Error())
 	}
 	return e, nil
+}
+
+// fencingTime is how long the fencings of a decision take at worst. Without a cluster it goes by fencing-timeout.
+func fencingTime(v *admin.View, summary []policy.Change, now time.Time) (longest time.Duration) {
+	for _, ch := range summary {
+		if ch.Verb != "Fence" {
+			continue
+		}
+		ms, _ := cib.ParseInterval(cib.EffectiveProperty(v.Document, "fencing-timeout")) // the configuration was checked
+		longest = max(longest, time.Duration(ms)*time.Millisecond)
+		if v.State == nil {
+			continue
+		}
+		if took, err := failover.UntilRecovery(v.State, ch.Node, v.Leader, now); err == nil {
+			longest = max(longest, took)
+		}
+	}
+	return longest
 }
 
 // interruptions lists the services that are down for a while, or for good. The summary has the names of instances, and

@@ -25,8 +25,8 @@ func (w *world) verdict() *api.Verdict {
 	return v
 }
 
-// serves reports whether a service really works on some machine.
-func (w *world) serves(name string) bool {
+// provided reports whether a service really works on some machine.
+func (w *world) provided(name string) bool {
 	return slices.ContainsFunc(w.machines, func(m *machine) bool {
 		s := m.services[name]
 		return m.on && s != nil && s.active && s.settled && !s.broken
@@ -61,7 +61,7 @@ func TestVerdict_AgainstTheTruth(t *testing.T) {
 				judged, served := 0, map[string]time.Duration{}
 				for began := w.now; w.now < began+20*time.Second && w.run(w.now+time.Second); {
 					for _, name := range exclusives {
-						if w.serves(name) {
+						if w.provided(name) {
 							served[name] = w.now
 						}
 						if w.now-max(served[name], began) < verdictDelay {

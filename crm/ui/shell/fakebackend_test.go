@@ -49,6 +49,8 @@ func (b fakeBackend) Local() api.Local {
 	return b.cluster.local
 }
 
+func (b fakeBackend) Node() string { return "n1" }
+
 func (b fakeBackend) Join(context.Context, api.JoinRequest) error {
 	b.cluster.mu.Lock()
 	defer b.cluster.mu.Unlock()
