@@ -192,13 +192,15 @@ type Host struct {
 	Locale      string // LC_ALL, "" = C.UTF-8
 	Shell       string // SHELL, "" = /bin/sh
 	Home        string // HOME, "" = /
+	// UnprivilegedHome is Home for alert agents, and for agents that are asked for their metadata.
+	UnprivilegedHome string `cbor:",omitempty"`
 	// Variables are set by the administrator. They win over those of BaseEnvironment; a PATH still comes after ToolDir.
 	Variables map[string]string `cbor:",omitempty"`
 }
 
-// WithoutHome returns the host as a program sees it that runs as another user than the daemon.
-func (h Host) WithoutHome() Host {
-	h.Home = ""
+// Unprivileged returns the host as a program sees it that runs as the user of the node process.
+func (h Host) Unprivileged() Host {
+	h.Home = h.UnprivilegedHome
 	return h
 }
 

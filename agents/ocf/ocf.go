@@ -108,7 +108,7 @@ func (a *Agent) Metadata(ctx context.Context, ref agents.Ref) ([]byte, error) {
 	}
 	req := agents.Request{ID: "meta-data", Resource: ref.Type, Agent: ref, Operation: agents.OpMetadata, Timeout: subprocess.MetadataTimeout}
 	return a.metadata.Get(ctx, a.cfg.Launcher, ref, program, subprocess.Spec{
-		Args: []string{string(agents.OpMetadata)}, Env: agents.Environment(a.cfg.Host.WithoutHome(), req, nil), User: a.cfg.User, Grace: a.cfg.Grace,
+		Args: []string{string(agents.OpMetadata)}, Env: agents.Environment(a.cfg.Host.Unprivileged(), req, nil), User: a.cfg.User, Grace: a.cfg.Grace,
 	})
 }
 

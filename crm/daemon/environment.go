@@ -7,7 +7,10 @@ import (
 	"os/user"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/agents/subprocess"
 )
 
 var variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
@@ -30,9 +33,13 @@ func validateEnvironment(variables map[string]string) error {
 	return nil
 }
 
-// agentHome is the home folder of the daemon's user, in which cloud agents look for credentials.
-func agentHome() string {
-	if u, err := user.LookupId(fmt.Sprint(os.Geteuid())); err == nil {
+// homeOf is the home folder of a user, in which cloud agents look for credentials. nil stands for the daemon's own.
+func homeOf(cred *subprocess.Credential) string {
+	uid := os.Geteuid()
+	if cred != nil {
+		uid = int(cred.UID)
+	}
+	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
 		return u.HomeDir
 	}
 	return ""

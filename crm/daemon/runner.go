@@ -349,8 +349,12 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	if err != nil {
 		return nil, err
 	}
+	user, err := nodeUser(cfg)
+	if err != nil {
+		return nil, err
+	}
 	host := agents.Host{OCFRoot: "/usr/lib/ocf", ToolDir: cfg.ToolDir, Root: p.Root, StateDir: p.agentState(), Node: hostname, Shell: agentShell(),
-		Home: agentHome(), Variables: cfg.Environment}
+		Home: homeOf(nil), UnprivilegedHome: homeOf(user), Variables: cfg.Environment}
 	pins := &subprocess.Pins{File: filepath.Join(p.Etc, "agents.sha256"), Owner: owner}
 	dirs := func(list []string) ([]*subprocess.Directory, error) {
 		var out []*subprocess.Directory
@@ -387,11 +391,7 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	if err != nil {
 		return nil, err
 	}
-	user, err := nodeUser(cfg)
-	if err != nil {
-		return nil, err
-	}
-	alerts := alert.New(alert.Config{Launcher: launcher, Owner: owner, Pins: pins, Host: host.WithoutHome(), User: user})
+	alerts := alert.New(alert.Config{Launcher: launcher, Owner: owner, Pins: pins, Host: host.Unprivileged(), User: user})
 	units := systemd.New(systemd.Config{Resetting: launcher.Ending})
 	sealKey, err := openSealKey(p)
 	if err != nil {

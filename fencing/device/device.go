@@ -242,7 +242,7 @@ func (a *Agent) Metadata(ctx context.Context, ref agents.Ref) ([]byte, error) {
 	}
 	// On standard input as all else: some agents know no options, all know this.
 	return a.metadata.Get(ctx, a.cfg.Launcher, ref, program, subprocess.Spec{
-		Env: environment(a.cfg.Host.WithoutHome()), Stdin: []byte("action=metadata\n"), User: a.cfg.User, Grace: a.cfg.Grace,
+		Env: environment(a.cfg.Host.Unprivileged()), Stdin: []byte("action=metadata\n"), User: a.cfg.User, Grace: a.cfg.Grace,
 	})
 }
 
