@@ -13,7 +13,8 @@ export CGO_ENABLED = 0
 
 # Names under which crm answers as the tools that agents and administrators know.
 COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quorumtool crm_attribute crm_diff crm_error crm_failcount crm_master crm_mon crm_node crm_report crm_resource crm_rule crm_shadow \
-         crm_simulate crm_standby crm_ticket crm_verify fence_disk crmadmin ha_logger iso8601 pacemakerd stonith_admin
+         crm_simulate crm_standby crm_ticket crm_verify fence_disk crmadmin ha_logger iso8601 pacemakerd stonith_admin \
+         pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
 .PHONY: help build cross demo test test-strict test-lab lab-all test-services test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean

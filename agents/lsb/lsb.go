@@ -13,7 +13,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"os"
@@ -130,7 +129,7 @@ func (a *Agent) Metadata(_ context.Context, ref agents.Ref) ([]byte, error) {
 		return nil, err
 	}
 	short, long := header(text)
-	return Describe(ref.Type, "init script "+program.Path, short, long), nil
+	return agents.DescribeService(ref.Type, "init script "+program.Path, short, long), nil
 }
 
 func readHead(path string) ([]byte, error) {
@@ -176,35 +175,6 @@ func header(text []byte) (short, long string) {
 		}
 	}
 	return short, long
-}
-
-// Describe makes the metadata of an agent without parameters.
-func Describe(name, what, short, long string) []byte {
-	escape := func(s string) string {
-		var b strings.Builder
-		_ = xml.EscapeText(&b, []byte(s)) // a Builder takes everything
-		return b.String()
-	}
-	if short == "" {
-		short = what
-	}
-	if long == "" {
-		long = short
-	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "<?xml version=\"1.0\"?>\n<resource-agent name=\"%s\" version=\"1.0\">\n  <version>1.1</version>\n", escape(name))
-	fmt.Fprintf(&b, "  <longdesc lang=\"en\">%s</longdesc>\n  <shortdesc lang=\"en\">%s</shortdesc>\n  <parameters/>\n  <actions>\n", escape(long), escape(short))
-	for _, a := range []struct{ name, timeout, interval string }{
-		{"start", "100s", ""}, {"stop", "100s", ""}, {"monitor", "100s", "60s"}, {"meta-data", "5s", ""},
-	} {
-		fmt.Fprintf(&b, "    <action name=\"%s\" timeout=\"%s\"", a.name, a.timeout)
-		if a.interval != "" {
-			fmt.Fprintf(&b, " interval=\"%s\"", a.interval)
-		}
-		b.WriteString("/>\n")
-	}
-	b.WriteString("  </actions>\n</resource-agent>\n")
-	return []byte(b.String())
 }
 
 // List implements agents.Agent.

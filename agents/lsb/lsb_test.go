@@ -150,7 +150,7 @@ func FuzzHeader(f *testing.F) {
 	f.Add([]byte("### BEGIN INIT INFO\n# Description:\n#  "))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		short, long := header(text)
-		if _, err := agents.ParseMetadata(Describe("x", "y", short, long)); err != nil {
+		if _, err := agents.ParseMetadata(agents.DescribeService("x", "y", short, long)); err != nil {
 			t.Errorf("header %q, %q gives metadata that does not parse: %v", short, long, err)
 		}
 	})

@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/agents/lsb"
 	"github.com/quorate/quorate/agents/subprocess"
 )
 
@@ -350,7 +349,7 @@ func (a *Agent) Metadata(ctx context.Context, ref agents.Ref) ([]byte, error) {
 	if st.Load == "not-found" {
 		return nil, fmt.Errorf("unit %s: %w", unit, errNoUnit)
 	}
-	return lsb.Describe(ref.Type, "systemd unit "+unit, agents.CleanLine(st.Description, agents.MaxReason), ""), nil
+	return agents.DescribeService(ref.Type, "systemd unit "+unit, agents.CleanLine(st.Description, agents.MaxReason), ""), nil
 }
 
 // List implements agents.Agent: the services, without their suffix.

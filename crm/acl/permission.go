@@ -110,17 +110,7 @@ func (p *Policy) Filter(id Identity, data []byte) (out []byte, ok bool, err erro
 	}
 	m := marks(list, root)
 	hideFailures(m, root)
-	var keep func(e *xmltree.Element) bool
-	keep = func(e *xmltree.Element) bool {
-		seen := readable(m, e)
-		e.Children = slices.DeleteFunc(e.Children, func(c *xmltree.Element) bool { return !keep(c) })
-		if !seen {
-			e.Text = ""
-			e.Attrs = slices.DeleteFunc(e.Attrs, func(a xmltree.Attr) bool { return a.Name != "id" })
-		}
-		return seen || len(e.Children) > 0
-	}
-	if !keep(root) {
+	if !prune(m, root) {
 		return nil, false, nil
 	}
 	return []byte(root.String()), true, nil

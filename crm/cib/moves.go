@@ -50,9 +50,9 @@ func (k *Constraint) Placement() (p Placement, ok bool) {
 // from its node.
 func PlaceResource(c *Configuration, p Placement) string {
 	k := Constraint{Kind: Location, ID: moveID(p.Resource), Resource: p.Resource, Role: "Started"}
-	prefix, score := "cli-prefer-", "INFINITY"
+	score := "INFINITY"
 	if p.Ban {
-		k.ID, prefix, score = banID(p.Resource, p.Node), "cli-ban-", "-INFINITY"
+		k.ID, score = banID(p.Resource, p.Node), "-INFINITY"
 	}
 	if p.Promoted {
 		k.Role = "Promoted"
@@ -64,11 +64,10 @@ func PlaceResource(c *Configuration, p Placement) string {
 		taken := make(map[string]bool)
 		EachID(c, func(id, _ string, _ Pos) { taken[id] = true })
 		id := func(part string) string {
-			name := prefix + part + "-" + p.Resource
-			if taken[name] { // by the ban from another node
-				name += "-on-" + PartOfID(p.Node)
+			if p.Ban {
+				return freeID(taken, k.ID+"-"+strings.TrimSuffix(part, "-end"))
 			}
-			return freeID(taken, name)
+			return freeID(taken, "cli-prefer-"+part+"-"+p.Resource)
 		}
 		k.Rules = []rule.Rule{{ID: id("rule"), Score: score, BooleanOp: "and", Conditions: []rule.Condition{
 			{Attribute: &rule.AttributeExpression{ID: id("expr"), Attribute: "#uname", Operation: "eq", Value: p.Node, HasValue: true, Type: "string"}},

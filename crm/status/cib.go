@@ -10,9 +10,10 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
-// The release of Pacemaker whose CIB a live cluster shows: programs ask for it, and its tools read the result.
+// PacemakerVersion is the release whose words and XML the views have. Schema and feature set are those of the CIB that a
+// live cluster shows; they are older, so that the tools of Pacemaker 2.1 read it, too.
 const (
-	PacemakerVersion    = "2.1.5"
+	PacemakerVersion    = "3.0.2"
 	PacemakerSchema     = "pacemaker-3.9"
 	PacemakerFeatureSet = "3.16.1"
 )
@@ -28,7 +29,17 @@ func CIB(s *command.State, leader string) *cib.Document {
 	h.Epoch, h.NumUpdates = int64(s.Revision)+1, int64(max(s.StatusRevision, s.Revision)-s.Revision)
 	h.ValidateWith, h.FeatureSet = cmp.Or(h.ValidateWith, PacemakerSchema), PacemakerFeatureSet
 
-	c := &doc.Config
+	AddOwnProperties(&doc.Config, s)
+	doc.Status.Nodes = slices.Clone(doc.Status.Nodes)
+	for i := range doc.Status.Nodes {
+		n := &doc.Status.Nodes[i]
+		n.InCCM, n.CRMD = sinceWord(n.InCCM, "true", "false"), sinceWord(n.CRMD, "online", "offline")
+	}
+	return doc
+}
+
+// AddOwnProperties gives a configuration a copy of its properties with those that the cluster sets by itself.
+func AddOwnProperties(c *cib.Configuration, s *command.State) {
 	c.Properties = cib.CloneSets(c.Properties)
 	if len(c.Properties) == 0 {
 		c.Properties = []cib.AttributeSet{{ID: cib.BootstrapSet}}
@@ -36,12 +47,6 @@ func CIB(s *command.State, leader string) *cib.Document {
 	for _, p := range OwnProperties(s) {
 		cib.SetOption(c, &c.Properties, cib.CanonicalProperty, cib.BootstrapSet, p.Name, p.Value)
 	}
-	doc.Status.Nodes = slices.Clone(doc.Status.Nodes)
-	for i := range doc.Status.Nodes {
-		n := &doc.Status.Nodes[i]
-		n.InCCM, n.CRMD = sinceWord(n.InCCM, "true", "false"), sinceWord(n.CRMD, "online", "offline")
-	}
-	return doc
 }
 
 // OwnProperties are the cluster properties that the cluster sets by itself.

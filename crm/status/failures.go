@@ -167,7 +167,7 @@ func (p *printer) failCounts() {
 		var lines []string
 		for j := range s.History {
 			r := byHistory(p.c, s.History[j].ID)
-			if r == nil || !p.o.Only.resource(r) {
+			if r == nil || !p.o.Only.history(r) {
 				continue
 			}
 			if line, failed := p.failCount(r, n, shownName(r)); failed {
@@ -224,7 +224,7 @@ func shownFailures(c *model.Cluster, o *Options) []*model.FailedOp {
 	var list []*model.FailedOp
 	for i := range c.FailedOps {
 		f := &c.FailedOps[i]
-		if !unpack.Maskable(f.Resource, f.Op) && o.Only.node(f.Node) && (f.Resource == nil || o.Only.resource(f.Resource)) {
+		if !unpack.Maskable(f.Resource, f.Op) && o.Only.node(f.Node) && (f.Resource == nil || o.Only.history(f.Resource)) {
 			list = append(list, f)
 		}
 	}
@@ -258,7 +258,7 @@ func failureKey(e *cib.HistoryOp) string {
 func (p *printer) failedRecord(f *model.FailedOp) string {
 	e := f.Op
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s on %s '%s' (%d): call=%d, status='%s'", failureKey(e), f.Node.Name, exitText(e.RC), e.RC, e.CallID, statusText(e.Status))
+	fmt.Fprintf(&b, "%s on %s '%s' (%d): call=%d, status='%s'", failureKey(e), f.Node.Name, p.o.exitText(e.RC), e.RC, e.CallID, p.o.statusText(e.Status))
 	if e.ExitReason != "" {
 		b.WriteString(", exitreason='" + e.ExitReason + "'")
 	}
@@ -289,9 +289,9 @@ func (p *printer) failedSentence(f *model.FailedOp) string {
 	}
 	b.WriteString(" on " + f.Node.Name)
 	if e.Status == 0 || e.Status == cib.NoStatus {
-		b.WriteString(" returned '" + exitText(e.RC) + "'")
+		b.WriteString(" returned '" + p.o.exitText(e.RC) + "'")
 	} else {
-		b.WriteString(" could not be executed (" + statusText(e.Status))
+		b.WriteString(" could not be executed (" + p.o.statusText(e.Status))
 		if e.ExitReason != "" {
 			b.WriteString(": " + e.ExitReason)
 		}

@@ -50,7 +50,7 @@ func (p *printer) operations() {
 			h := &s.History[i]
 			list := shownOperations(h)
 			r := byHistory(p.c, h.ID)
-			if len(list) == 0 || r == nil || !p.o.Only.resource(r) {
+			if len(list) == 0 || r == nil || !p.o.Only.history(r) {
 				continue
 			}
 			if !began {
@@ -89,7 +89,7 @@ func (p *printer) operation(e *cib.HistoryOp) string {
 		if e.QueueTime >= 0 {
 			more = append(more, "queue-time=\""+strconv.FormatInt(e.QueueTime, 10)+"ms\"")
 		}
-		more = append(more, "rc="+strconv.Itoa(e.RC)+" ("+exitText(e.RC)+")")
+		more = append(more, "rc="+strconv.Itoa(e.RC)+" ("+p.o.exitText(e.RC)+")")
 	}
 	if len(more) == 0 {
 		return text

@@ -139,7 +139,7 @@ func Bans(c *model.Cluster, prefix string) []Ban {
 func (p *printer) bans() {
 	began := false
 	for _, b := range Bans(p.c, p.o.BanPrefix) {
-		if !p.o.Only.node(b.Node) || p.o.Only.Resources != nil && !p.o.Only.Resources[b.Resource] {
+		if p.o.Only.Resources != nil && !p.o.Only.Resources[b.Resource] {
 			continue
 		}
 		if !began {

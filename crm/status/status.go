@@ -7,6 +7,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -38,6 +39,9 @@ type Options struct {
 	Brief      bool // count primitives by agent and node
 	Detail     bool // ids of nodes, each instance of a clone, all parts of a bundle
 
+	Descriptions bool // of primitives
+	OldWords     bool // results, maintenance and descriptions as Pacemaker 2.1.5 words them
+
 	// Further sections, in the order in which they are written.
 	Attributes bool // node attributes
 	FailCounts bool // migration summary
@@ -54,25 +58,6 @@ type Options struct {
 
 	// Only restricts what is shown to some nodes and resources.
 	Only Filter
-}
-
-// Filter restricts a display. A nil map restricts nothing; the keys of Resources are ids at any level.
-type Filter struct{ Nodes, Resources map[string]bool }
-
-func (f *Filter) node(n *model.Node) bool { return f.Nodes == nil || f.Nodes[n.Name] || f.Nodes[n.ID] }
-
-// resource reports whether r, something in it or something that it is in was asked for.
-func (f *Filter) resource(r *model.Resource) bool {
-	if f.Resources == nil {
-		return true
-	}
-	asked := func(x *model.Resource) bool { return f.Resources[x.ID] || f.Resources[x.ConfigID] }
-	for p := r; p != nil; p = p.Parent {
-		if asked(p) {
-			return true
-		}
-	}
-	return anyOf(r, asked)
 }
 
 // Write writes the state of the cluster. The error is that of w.
@@ -163,7 +148,7 @@ func names(list []string) string { return "[ " + strings.Join(list, " ") + " ]" 
 
 // nodes writes the node list (docs/policy/simulation.md 8.1).
 func (p *printer) nodes() {
-	if len(p.c.Nodes) == 0 {
+	if !slices.ContainsFunc(p.c.Nodes, p.o.Only.node) {
 		return
 	}
 	p.section("Node List")
@@ -227,7 +212,7 @@ func (p *printer) nodeName(n *model.Node) string {
 		if host := hostOf(n); host != nil {
 			return n.Name + "@" + host.Name
 		}
-		return n.Name
+		return n.Name + "@"
 	case n.ID != n.Name && n.ID != "":
 		return n.Name + " (" + n.ID + ")"
 	}
@@ -298,7 +283,7 @@ func (p *printer) counts(depth int, list []*model.Resource, only *model.Node) {
 	sort.Strings(agents)
 	line := func(agent string, count int, node string) {
 		text := fmt.Sprint(count)
-		if !p.o.ActiveOnly && only == nil {
+		if (!p.o.ActiveOnly || list[0].Parent != nil) && only == nil {
 			text += fmt.Sprintf("/%d", total[agent])
 		}
 		p.item(depth, text+"\t("+agent+"):\tActive"+node)
@@ -414,7 +399,7 @@ func (p *printer) resources() {
 	var rest []*model.Resource
 	var primitives []*model.Resource
 	for _, r := range p.c.Resources {
-		if r.Removed && !active(r, true) || !p.o.Only.resource(r) {
+		if r.Removed && !active(r, true) || !p.o.Only.listed(r) {
 			continue
 		}
 		if p.o.ByNode {
@@ -568,10 +553,14 @@ func (p *printer) primitive(r *model.Resource, name string, node *model.Node) st
 	if flags := p.flags(r, node); len(flags) > 0 {
 		b.WriteString(" (" + strings.Join(flags, ", ") + ")")
 	}
+	switch d, several := r.Meta["description"], len(r.Active) > 1 && !p.plain; {
+	case d == "":
+	case p.o.OldWords && (several || p.plain):
+		b.WriteString(" " + d)
+	case several || p.o.Descriptions:
+		b.WriteString(" (" + d + ")")
+	}
 	if len(r.Active) > 1 && !p.plain {
-		if d := r.Meta["description"]; d != "" {
-			b.WriteString(" (" + d + ")")
-		}
 		list := make([]string, len(r.Active))
 		for i, n := range r.Active {
 			list[i] = n.Name
@@ -620,7 +609,7 @@ func (p *printer) flags(r *model.Resource, node *model.Node) []string {
 	case r.Blocked:
 		f = append(f, "blocked")
 	case r.Managed:
-	case r.Maintenance:
+	case r.Maintenance && !p.o.OldWords:
 		f = append(f, "maintenance")
 	default:
 		f = append(f, "unmanaged")
@@ -641,9 +630,13 @@ func isDisabled(r *model.Resource) bool {
 }
 
 // attrs formats the attributes of a collective's header.
-func attrs(list []string, r *model.Resource) string {
+func (p *printer) attrs(list []string, r *model.Resource) string {
 	switch {
 	case r.Managed:
+	case p.o.OldWords && slices.Contains(list, "disabled"):
+		list = slices.Insert(list, len(list)-1, "unmanaged")
+	case p.o.OldWords:
+		list = append(list, "unmanaged")
 	case r.Maintenance:
 		list = append(list, "maintenance")
 	default:
@@ -675,13 +668,15 @@ func (p *printer) group(depth int, r *model.Resource, name string) {
 	if isDisabled(r) {
 		list = append(list, "disabled")
 	}
-	p.item(depth, "Resource Group: "+name+attrs(list, r)+":")
+	p.item(depth, "Resource Group: "+name+p.attrs(list, r)+":")
 	if p.o.Brief {
 		p.counts(depth+1, r.Children, nil)
 		return
 	}
 	for _, m := range shown {
-		p.item(depth+1, p.primitive(m, shownName(m), m.Current()))
+		if p.o.Only.resource(m) {
+			p.item(depth+1, p.primitive(m, shownName(m), m.Current()))
+		}
 	}
 }
 
@@ -766,11 +761,11 @@ func (p *printer) clone(depth int, r *model.Resource) {
 	if isDisabled(r) {
 		list = append(list, "disabled")
 	}
-	p.item(depth, "Clone Set: "+r.ID+" ["+cl.ChildID+"]"+attrs(list, r)+":")
+	p.item(depth, "Clone Set: "+r.ID+" ["+cl.ChildID+"]"+p.attrs(list, r)+":")
 
 	var promoted, started []string
 	for _, x := range r.Children {
-		if !p.o.Only.resource(x) {
+		if !p.o.Only.listed(x) {
 			continue
 		}
 		if p.individually(r, x) {
@@ -816,10 +811,8 @@ func (p *printer) stopped(depth int, r *model.Resource) {
 	at := r.Active
 	lists := map[string][]string{}
 	add := func(n *model.Node) {
-		for _, a := range at {
-			if a == n {
-				return
-			}
+		if slices.Contains(at, n) || !p.o.Only.node(n) {
+			return
 		}
 		title := "Stopped"
 		if wantedRole(r) == model.RoleStopped {
@@ -883,18 +876,16 @@ func (p *printer) bundle(depth int, r *model.Resource) {
 	if b.Unique {
 		title += " (unique)"
 	}
-	p.item(depth, title+attrs(nil, r)+":")
+	p.item(depth, title+p.attrs(nil, r)+":")
 	for _, rep := range b.Replicas {
-		parts := [...]*model.Resource{rep.IP, rep.Inner, rep.Container, rep.Connection}
-		if p.o.ActiveOnly && !slices.ContainsFunc(parts[:], func(x *model.Resource) bool { return x != nil && active(x, false) }) {
+		parts := p.o.Only.parts(rep)
+		if len(parts) == 0 {
 			continue
 		}
-		if p.o.Detail {
+		if p.o.Detail || !p.o.Only.whole(r) {
 			p.item(depth+1, fmt.Sprintf("Replica[%d]", rep.Number))
 			for _, x := range parts {
-				if x != nil {
-					p.item(depth+2, p.primitive(x, shownName(x), x.Current()))
-				}
+				p.item(depth+2, p.primitive(x, shownName(x), x.Current()))
 			}
 			continue
 		}
@@ -942,4 +933,19 @@ func DisabledLine(c *model.Cluster) string {
 }
 
 // exitText describes an exit code.
-func exitText(rc int) string { return unpack.ExitText(rc) }
+func (o *Options) exitText(rc int) string {
+	text := unpack.ExitText(rc)
+	if !o.OldWords {
+		return text
+	}
+	older := map[int]string{1: "error", 3: "unimplemented feature", 9: "promoted (failed)", 190: "OCF_DEGRADED", 191: "promoted (degraded)"}
+	return cmp.Or(older[rc], strings.ToLower(text))
+}
+
+// statusText describes a recorded operation status.
+func (o *Options) statusText(status int) string {
+	if o.OldWords {
+		return cmp.Or(map[int]string{-1: "pending", 0: "complete"}[status], statusText(status))
+	}
+	return statusText(status)
+}

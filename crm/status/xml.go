@@ -14,6 +14,7 @@ import (
 type XMLWriter struct {
 	b     strings.Builder
 	depth int
+	open  bool // the last start tag is not finished: an element without content is written as <name/>
 }
 
 // NewXML returns a writer whose first element is indented by depth levels of two spaces.
@@ -24,39 +25,55 @@ func (w *XMLWriter) String() string { return w.b.String() }
 
 // Open begins an element; attributes are pairs of name and value.
 func (w *XMLWriter) Open(name string, attributes ...string) {
-	w.tag(name, attributes, ">")
+	w.tag(name, attributes)
+	w.open = true
 	w.depth++
 }
 
 // Close ends the element that was opened last, whose name is repeated for the reader's sake.
 func (w *XMLWriter) Close(name string) {
 	w.depth--
+	if w.open {
+		w.open = false
+		w.b.WriteString("/>\n")
+		return
+	}
 	w.b.WriteString(strings.Repeat("  ", w.depth) + "</" + name + ">\n")
 }
 
 // Empty writes an element without content.
-func (w *XMLWriter) Empty(name string, attributes ...string) { w.tag(name, attributes, "/>") }
+func (w *XMLWriter) Empty(name string, attributes ...string) {
+	w.tag(name, attributes)
+	w.b.WriteString("/>\n")
+}
 
 // Text writes an element with text in it.
 func (w *XMLWriter) Text(name, text string) {
-	w.b.WriteString(strings.Repeat("  ", w.depth) + "<" + name + ">" + escaper.Replace(printable(text)) + "</" + name + ">\n")
+	w.Raw(strings.Repeat("  ", w.depth) + "<" + name + ">" + textEscaper.Replace(printable(text)) + "</" + name + ">\n")
 }
 
 // Raw inserts elements that were written with the same depth.
-func (w *XMLWriter) Raw(text string) { w.b.WriteString(text) }
+func (w *XMLWriter) Raw(text string) {
+	if w.open && text != "" {
+		w.open = false
+		w.b.WriteString(">\n")
+	}
+	w.b.WriteString(text)
+}
 
 // Depth is the number of open elements, with those of the place where the text will stand.
 func (w *XMLWriter) Depth() int { return w.depth }
 
 var escaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "\n", "&#10;", "\t", "&#9;", "\r", "&#13;")
 
-func (w *XMLWriter) tag(name string, a attributes, end string) {
-	w.b.WriteString(strings.Repeat("  ", w.depth))
-	w.b.WriteString("<" + name)
+var textEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "\r", "&#13;")
+
+// tag writes a start tag without its end.
+func (w *XMLWriter) tag(name string, a attributes) {
+	w.Raw(strings.Repeat("  ", w.depth) + "<" + name)
 	for i := 0; i < len(a); i += 2 {
 		w.b.WriteString(" " + a[i] + `="` + escaper.Replace(printable(a[i+1])) + `"`)
 	}
-	w.b.WriteString(end + "\n")
 }
 
 // printable replaces what XML cannot carry: control characters and bytes that are no text.
@@ -211,7 +228,7 @@ var quorumWords = [...]string{model.QuorumStop: "stop", model.QuorumFreeze: "fre
 func (x *xmlWriter) resources() {
 	var list []*model.Resource
 	for _, r := range x.c.Resources {
-		if r.Removed && !active(r, true) || !x.o.Only.resource(r) || x.o.ByNode && active(r, true) {
+		if r.Removed && !active(r, true) || !x.o.Only.listed(r) || x.o.ByNode && active(r, true) {
 			continue
 		}
 		list = append(list, r)
@@ -260,7 +277,7 @@ func (x *xmlWriter) history() {
 		for i := range s.History {
 			h := &s.History[i]
 			r := byHistory(x.c, h.ID)
-			if r == nil || !x.o.Only.resource(r) {
+			if r == nil || !x.o.Only.history(r) {
 				continue
 			}
 			count, last := values.FailCount(x.c, r, n, values.Failures{})
@@ -334,7 +351,7 @@ func failCountText(count int32) string {
 }
 
 func (x *xmlWriter) operation(e *cib.HistoryOp) {
-	a := attributes{"call", strconv.FormatInt(e.CallID, 10), "task", taskName(e), "rc", strconv.Itoa(e.RC), "rc_text", exitText(e.RC)}
+	a := attributes{"call", strconv.FormatInt(e.CallID, 10), "task", taskName(e), "rc", strconv.Itoa(e.RC), "rc_text", x.o.exitText(e.RC)}
 	if e.Interval > 0 {
 		a.add("interval", strconv.FormatInt(e.Interval, 10)+"ms")
 	}
@@ -366,8 +383,8 @@ func (x *xmlWriter) failures() {
 		if e.Key == "" {
 			key = "id"
 		}
-		a := attributes{key, failureKey(e), "node", f.Node.Name, "exitstatus", exitText(e.RC), "exitreason", reason,
-			"exitcode", strconv.Itoa(e.RC), "call", strconv.FormatInt(e.CallID, 10), "status", statusText(e.Status)}
+		a := attributes{key, failureKey(e), "node", f.Node.Name, "exitstatus", x.o.exitText(e.RC), "exitreason", reason,
+			"exitcode", strconv.Itoa(e.RC), "call", strconv.FormatInt(e.CallID, 10), "status", x.o.statusText(e.Status)}
 		if e.LastRCChange > 0 {
 			a.add("last-rc-change", time.Unix(e.LastRCChange, 0).In(x.c.Now.Location()).Format("2006-01-02 15:04:05Z07:00"))
 			a.add("queued", strconv.FormatInt(max(e.QueueTime, 0), 10))
@@ -423,7 +440,7 @@ func (x *xmlWriter) tickets() {
 func (x *xmlWriter) bans() {
 	began := false
 	for _, b := range Bans(x.c, x.o.BanPrefix) {
-		if !x.o.Only.node(b.Node) || x.o.Only.Resources != nil && !x.o.Only.Resources[b.Resource] {
+		if x.o.Only.Resources != nil && !x.o.Only.Resources[b.Resource] {
 			continue
 		}
 		if !began {
@@ -506,7 +523,9 @@ func (x *xmlWriter) group(r *model.Resource) {
 	a.flag("disabled", isDisabled(r))
 	x.Open("group", a...)
 	for _, m := range r.Children {
-		x.primitive(m)
+		if x.o.Only.resource(m) {
+			x.primitive(m)
+		}
 	}
 	x.Close("group")
 }
@@ -524,7 +543,9 @@ func (x *xmlWriter) clone(r *model.Resource) {
 	a.some("target_role", r.TargetRole)
 	x.Open("clone", a...)
 	for _, child := range r.Children {
-		x.resource(child)
+		if x.o.Only.listed(child) {
+			x.resource(child)
+		}
 	}
 	x.Close("clone")
 }
@@ -540,11 +561,13 @@ func (x *xmlWriter) bundle(r *model.Resource) {
 	a.flag("failed", r.Failed)
 	x.Open("bundle", a...)
 	for _, rep := range r.Bundle.Replicas {
+		parts := x.o.Only.parts(rep)
+		if len(parts) == 0 {
+			continue
+		}
 		x.Open("replica", "id", strconv.Itoa(rep.Number))
-		for _, part := range [...]*model.Resource{rep.IP, rep.Inner, rep.Container, rep.Connection} {
-			if part != nil {
-				x.primitive(part)
-			}
+		for _, part := range parts {
+			x.primitive(part)
 		}
 		x.Close("replica")
 	}

@@ -3,6 +3,7 @@ package editor
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,12 +14,21 @@ import (
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/xmltree"
 )
 
 // File is a CIB in a file, as XML.
 type File struct {
 	Path  string
 	Label string // for prompts; "" = the file's name
+
+	// Text is the content of something that can be read only once, such as standard input. If it is not nil, Path is
+	// only a name, and nothing can be changed.
+	Text []byte
+	// View returns the part of the file's text that is loaded; nil = all of it.
+	View func(text []byte) ([]byte, error)
+	// Render returns the text of the file after its document has changed; nil = the document is written anew.
+	Render func(text []byte, before, after *cib.Document) ([]byte, error)
 }
 
 var _ Backend = (*File)(nil)
@@ -36,18 +46,45 @@ const maxFile = 512 << 20
 
 // Load implements Backend.
 func (b *File) Load(context.Context) (*Snapshot, error) {
-	if st, err := os.Stat(b.Path); err != nil {
-		return nil, fmt.Errorf("read the CIB: %w", err)
-	} else if st.Size() > maxFile {
-		return nil, fmt.Errorf("read the CIB: %s has %d bytes, at most %d", b.Path, st.Size(), maxFile)
+	defer b.lock(syscall.LOCK_SH)()
+	return b.load()
+}
+
+// Read returns the text of the file, decoded and as View shows it.
+func (b *File) Read() ([]byte, error) {
+	defer b.lock(syscall.LOCK_SH)()
+	_, text, err := b.read()
+	if err != nil || b.View == nil {
+		return text, err
 	}
-	data, err := bounded.ReadFile(b.Path, cibxml.MaxSize)
-	if err != nil {
-		return nil, fmt.Errorf("read the CIB: %w", err)
+	return b.View(text)
+}
+
+// read returns the bytes of the file, and their text as UTF-8.
+func (b *File) read() (data, text []byte, err error) {
+	if data = b.Text; data == nil {
+		if st, err := os.Stat(b.Path); err != nil {
+			return nil, nil, fmt.Errorf("read the CIB: %w", err)
+		} else if st.Size() > maxFile {
+			return nil, nil, fmt.Errorf("read the CIB: %s has %d bytes, at most %d", b.Path, st.Size(), maxFile)
+		}
+		if data, err = os.ReadFile(b.Path); err != nil {
+			return nil, nil, fmt.Errorf("read the CIB: %w", err)
+		}
 	}
-	text, err := cib.DecodeText(data)
+	if text, err = cib.DecodeText(data); err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", b.Path, err)
+	}
+	return data, text, nil
+}
+
+func (b *File) load() (*Snapshot, error) {
+	data, text, err := b.read()
+	if err == nil && b.View != nil {
+		text, err = b.View(text)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", b.Path, err)
+		return nil, err
 	}
 	doc, _, err := cibxml.Read(text)
 	if err != nil {
@@ -61,11 +98,10 @@ func (b *File) configuration(ctx context.Context, _ client.Scope, _ bool) (*Snap
 	return b.Load(ctx)
 }
 
-// Commit implements Backend. The file is replaced in one step and keeps its mode. The message is not kept: a CIB
-// has no place for it.
-func (b *File) Commit(ctx context.Context, base *Snapshot, changes []cib.Change, opts Options) error {
-	defer b.lock()()
-	now, err := b.Load(ctx)
+// Commit implements Backend. The message is not kept: a CIB has no place for it.
+func (b *File) Commit(_ context.Context, base *Snapshot, changes []cib.Change, opts Options) error {
+	defer b.lock(syscall.LOCK_EX)()
+	now, err := b.load()
 	if err != nil {
 		return err
 	}
@@ -87,9 +123,9 @@ func (b *File) Commit(ctx context.Context, base *Snapshot, changes []cib.Change,
 
 // Replace writes the document as it is, its head and status included; base becomes what was written. It refuses when
 // somebody changed the file since base.
-func (b *File) Replace(ctx context.Context, base *Snapshot, doc *cib.Document) error {
-	defer b.lock()()
-	now, err := b.Load(ctx)
+func (b *File) Replace(_ context.Context, base *Snapshot, doc *cib.Document) error {
+	defer b.lock(syscall.LOCK_EX)()
+	now, err := b.load()
 	if err != nil {
 		return err
 	}
@@ -99,7 +135,7 @@ func (b *File) Replace(ctx context.Context, base *Snapshot, doc *cib.Document) e
 	if err := b.write(doc, now); err != nil {
 		return err
 	}
-	again, err := b.Load(ctx)
+	again, err := b.load()
 	if err != nil {
 		return err
 	}
@@ -107,43 +143,114 @@ func (b *File) Replace(ctx context.Context, base *Snapshot, doc *cib.Document) e
 	return nil
 }
 
-// lock keeps other writers away from reading the file to replacing it; else the later one would drop the change of the other. Where
-// the file cannot be opened the load says why, and a file system without locks is written to without one.
-func (b *File) lock() (unlock func()) {
+// Edit changes the whole document, its head and status included, while no other writer can change it.
+func (b *File) Edit(edit func(doc *cib.Document) error) error {
+	defer b.lock(syscall.LOCK_EX)()
+	now, err := b.load()
+	if err != nil {
+		return err
+	}
+	changed, err := b.load() // a copy that shares nothing
+	if err != nil {
+		return err
+	}
+	if err := edit(changed.Doc); err != nil {
+		return err
+	}
+	return b.write(changed.Doc, now)
+}
+
+// Rewrite replaces the whole text of the file by what edit makes of it, while no other writer can change it.
+func (b *File) Rewrite(edit func(text []byte) ([]byte, error)) error {
+	defer b.lock(syscall.LOCK_EX)()
+	data, text, err := b.read()
+	if err != nil {
+		return err
+	}
+	result, err := edit(text)
+	if err != nil || bytes.Equal(result, text) {
+		return err
+	}
+	return b.store(data, result)
+}
+
+// lock keeps writers away, and with LOCK_EX readers, too. A writer holds it from reading the file to writing it; else the later
+// one would drop the change of the other. Where the file cannot be opened the load says why, and a file system without locks is
+// used without one.
+func (b *File) lock(how int) (unlock func()) {
 	for {
+		if st, err := os.Stat(b.Path); b.Text != nil || err != nil || !st.Mode().IsRegular() {
+			return func() {} // a pipe must be opened only once
+		}
 		f, err := os.Open(b.Path)
 		if err != nil {
 			return func() {}
 		}
-		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX)
+		err = syscall.Flock(int(f.Fd()), how)
 		held, heldErr := f.Stat()
 		named, namedErr := os.Stat(b.Path)
-		replaced := heldErr == nil && namedErr == nil && !os.SameFile(held, named) // by who had the lock before
-		if !replaced && err != syscall.EINTR {
-			return func() { f.Close() }
+		replaced := heldErr == nil && namedErr == nil && !os.SameFile(held, named) // by another program meanwhile
+		if !replaced && !errors.Is(err, syscall.EINTR) {
+			return func() { _ = f.Close() }
 		}
-		f.Close()
+		_ = f.Close()
 	}
 }
 
 func (b *File) write(doc *cib.Document, now *Snapshot) error {
-	if cib.Packed(now.data) {
-		return fmt.Errorf("%s is compressed, and is only read: unpack a copy to change it", b.Path)
+	if b.Render == nil || len(now.data) > xmltree.MaxSize {
+		return b.store(now.data, cibxml.Write(doc, cibxml.Options{NoDeclaration: !bytes.HasPrefix(now.data, []byte("<?xml"))}))
 	}
-	return writeFile(b.Path, cibxml.Write(doc, cibxml.Options{NoDeclaration: !bytes.HasPrefix(now.data, []byte("<?xml"))}))
+	text, err := cib.DecodeText(now.data)
+	if err == nil {
+		text, err = b.Render(text, now.Doc, doc)
+	}
+	if err != nil {
+		return err
+	}
+	return b.store(now.data, text)
 }
 
-// writeFile replaces a file in one step, with the mode that it had.
-func writeFile(name string, data []byte) error {
-	if target, err := filepath.EvalSymlinks(name); err == nil {
-		name = target
+// store writes data into the file that holds old. It is not replaced by another file: programs such as pcs keep it open
+// and read the result from there. So that a crash loses nothing, the old content lies beside it meanwhile.
+func (b *File) store(old, data []byte) error {
+	switch st, err := os.Stat(b.Path); {
+	case bytes.Equal(old, data):
+		return nil
+	case b.Text != nil:
+		return errors.New("a CIB from standard input is only read")
+	case err != nil:
+		return err
+	case !st.Mode().IsRegular():
+		return fmt.Errorf("%s is no regular file", b.Path)
+	case cib.Packed(old):
+		return fmt.Errorf("%s is compressed, and is only read: unpack a copy to change it", b.Path)
 	}
-	mode := os.FileMode(0o600)
-	if st, err := os.Stat(name); err == nil {
-		mode = st.Mode().Perm()
-		if !st.Mode().IsRegular() {
-			return fmt.Errorf("%s is no regular file", name)
+	f, err := os.OpenFile(b.Path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // overwrite has synced it
+	backup, err := os.CreateTemp(filepath.Dir(b.Path), "."+filepath.Base(b.Path)+".old-*")
+	if err == nil { // a file may be writable in a folder that is not
+		defer func() { _ = os.Remove(backup.Name()) }()
+		if err := errors.Join(overwrite(backup, old), backup.Close()); err != nil {
+			return fmt.Errorf("write a copy of %s: %w", b.Path, err)
 		}
 	}
-	return atomicfile.WriteDurably(name, mode, data)
+	if err := overwrite(f, data); err != nil {
+		return errors.Join(fmt.Errorf("write %s: %w", b.Path, err), overwrite(f, old))
+	}
+	return nil
+}
+
+// overwrite makes data the content of an open file, durably.
+func overwrite(f *os.File, data []byte) error {
+	if _, err := f.WriteAt(data, 0); err != nil {
+		return err
+	}
+	if err := f.Truncate(int64(len(data))); err != nil {
+		return err
+	}
+	return f.Sync()
 }

@@ -57,6 +57,11 @@ func (e *Element) Set(name, value string) {
 	e.Attrs = append(e.Attrs, Attr{name, value})
 }
 
+// Unset removes an attribute.
+func (e *Element) Unset(name string) {
+	e.Attrs = slices.DeleteFunc(e.Attrs, func(a Attr) bool { return a.Name == name })
+}
+
 // Add puts child behind the other children.
 func (e *Element) Add(child *Element) {
 	child.Parent = e
@@ -186,7 +191,8 @@ func (e *Element) Write(b *strings.Builder, depth int, deep bool) {
 	}
 }
 
-var escaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "\n", "&#10;", "\t", "&#9;", "\r", "&#13;")
+var escaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "'", "&apos;",
+	"\n", "&#10;", "\t", "&#9;", "\r", "&#13;")
 
 // Path is the place of the element, with ids.
 func (e *Element) Path() string {
@@ -211,6 +217,10 @@ func (e *Element) Copy() *Element {
 
 // Compact writes the element without blanks between elements: that is what digests are made of.
 func (e *Element) Compact(b *strings.Builder) {
+	if e.Name == CommentName {
+		b.WriteString("<!--" + e.Text + "-->")
+		return
+	}
 	b.WriteString("<" + e.Name)
 	for _, a := range e.Attrs {
 		b.WriteString(" " + a.Name + `="` + escaper.Replace(a.Value) + `"`)

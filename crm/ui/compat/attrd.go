@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -10,6 +11,8 @@ import (
 
 // attrdOptions are the options of attrd_updater.
 type attrdOptions struct {
+	output
+	pattern    *regexp.Regexp
 	name, node string
 	all        bool
 	change     command.Attribute
@@ -17,14 +20,19 @@ type attrdOptions struct {
 	what       string // update, both, delay, query, delete or refresh; of several, the last counts, as with Pacemaker's tool
 }
 
-func (o *attrdOptions) table() []option {
-	ignore := func(string) error { return nil }
+func (o *attrdOptions) options() []option {
 	do := func(name string) func(string) error { return func(string) error { o.what = name; return nil } }
 	value := func(name string) func(string) error {
 		return func(s string) error { o.change.Value, o.what = s, name; return nil }
 	}
 	return []option{
 		{short: 'n', long: "name", value: true, arg: "NAME", help: "the attribute", set: text(&o.name)},
+		{short: 'P', long: "pattern", value: true, arg: "REGEX", help: "all attributes of the node whose names match", set: func(s string) (err error) {
+			o.pattern, err = regexp.Compile(s)
+			return err
+		}},
+		{short: 'z', long: "utilization", help: "not served: crm_attribute --utilization sets it", set: func(string) error { return errTransientUtilization }},
+		waitOption,
 		{short: 'U', long: "update", value: true, arg: "VALUE", help: "set the value; value++ and value+=N add to it", set: value("update")},
 		{short: 'v', value: true, arg: "VALUE", help: "the same as -U", set: value("update")},
 		{short: 'B', long: "update-both", value: true, arg: "VALUE", help: "set the value and, with -d, the dampening", set: value("both")},
@@ -37,10 +45,10 @@ func (o *attrdOptions) table() []option {
 		{short: 'N', long: "node", value: true, arg: "NODE", help: "of this node (default: where the command runs)", set: text(&o.node)},
 		{short: 'A', long: "all", help: "with --query: of all nodes", set: flag(&o.all)},
 		{short: 'p', long: "private", help: "a new attribute is never written to the configuration's status, so that no rule sees it", set: flag(&o.change.Private)},
-		{short: 's', long: "set", value: true, arg: "ID", help: "accepted; there is one set", set: ignore},
-		{short: 'S', value: true, arg: "SECTION", help: "accepted; attributes live in the status", set: ignore},
-		{short: 'l', long: "lifetime", value: true, arg: "LIFETIME", help: "accepted; the lifetime ends when the node leaves", set: ignore},
-		{short: 'q', long: "quiet", help: "accepted", set: ignore},
+		{short: 's', long: "set", value: true, arg: "ID", help: "accepted; there is one set", set: ignored},
+		{short: 'S', long: "section", value: true, arg: "SECTION", help: "accepted; attributes live in the status", set: ignored},
+		{short: 'l', long: "lifetime", value: true, arg: "LIFETIME", help: "accepted; the lifetime ends when the node leaves", set: ignored},
+		{short: 'q', long: "quiet", help: "accepted", set: ignored},
 	}
 }
 
@@ -59,31 +67,26 @@ func (o *attrdOptions) setDelay(s string) error {
 
 // attrdUpdater is attrd_updater: transient attributes of nodes.
 func attrdUpdater(io IO, args []string) int {
-	f := &frame{"attrd_updater", "show and change attributes that last until the node restarts", io}
 	var o attrdOptions
-	rest, code, done := f.parse(args, o.table())
+	return o.serve(&frame{"attrd_updater", "show and change attributes that last until the node restarts", io}, args, o.options(), o.run)
+}
+
+func (o *attrdOptions) run(rest []string) error {
 	switch {
-	case done:
-		return code
 	case len(rest) > 0:
-		return f.fail(exitUsage, "unexpected argument %q; see attrd_updater --help", rest[0])
+		return o.noArguments(rest)
 	case o.what == "":
-		return f.fail(exitUsage, "say what to do: --update VALUE, --delete, --query or --refresh")
-	case o.name == "" && o.what != "refresh":
-		return f.fail(exitUsage, "no attribute: name one with --name NAME")
+		return coded(exitUsage, "say what to do: --update VALUE, --delete, --query or --refresh")
+	case o.pattern != nil && (o.name != "" || o.what == "query" || o.what == "refresh"):
+		return coded(exitUsage, "--pattern stands in place of --name, to update or delete")
+	case o.name == "" && o.pattern == nil && o.what != "refresh":
+		return coded(exitUsage, "no attribute: name one with --name NAME")
 	case (o.what == "delay" || o.what == "both") && !o.delay:
-		return f.fail(exitUsage, "a new dampening needs --delay TIME")
+		return coded(exitUsage, "a new dampening needs --delay TIME")
 	}
-	if o.what == "query" {
-		c, end, err := openAttribute(o.name, false)
-		if err != nil {
-			return f.failed(err)
-		}
-		defer end()
-		return o.query(f, c)
-	}
-	o.change.Name = o.name
 	switch o.what {
+	case "query":
+		return o.query()
 	case "refresh":
 		o.change.Write = true
 	case "both":
@@ -93,21 +96,56 @@ func attrdUpdater(io IO, args []string) int {
 	case "delete":
 		o.change.Delete = true
 	}
-	if err := changeTransient(o.change, o.node); err != nil {
-		return f.failed(err)
+	names, err := o.names()
+	if err != nil {
+		return err
 	}
-	return exitOK
+	for _, o.change.Name = range names {
+		if err := changeTransient(o.change, o.node); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-func (o *attrdOptions) query(f *frame, c *cluster) int {
+// names returns the attribute that is named, or those in the status of the node that match the pattern.
+func (o *attrdOptions) names() (names []string, err error) {
+	if o.pattern == nil {
+		return []string{o.name}, nil
+	}
+	c, end, err := open()
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	node, err := c.node(o.node)
+	if err != nil {
+		return nil, err
+	}
+	for i := range c.doc.Status.Nodes {
+		if n := &c.doc.Status.Nodes[i]; strings.EqualFold(n.Name, node) {
+			for _, p := range (&selection{pattern: o.pattern}).find(n.Attributes) {
+				names = append(names, p.Name)
+			}
+		}
+	}
+	return names, nil
+}
+
+func (o *attrdOptions) query() error {
+	c, end, err := openAttribute(o.name, false)
+	if err != nil {
+		return err
+	}
+	defer end()
 	values, known := c.attributeValues(o.name)
 	if !known {
-		return f.failed(fmt.Errorf("%s: %w", o.name, errNotSet))
+		return fmt.Errorf("%s: %w", o.name, errNotSet)
 	}
 	if !o.all {
 		node, err := c.node(o.node)
 		if err != nil {
-			return f.failed(err)
+			return err
 		}
 		one := command.AttributeValue{Node: node} // known elsewhere: here it is empty
 		for _, v := range values {
@@ -118,7 +156,10 @@ func (o *attrdOptions) query(f *frame, c *cluster) int {
 		values = []command.AttributeValue{one}
 	}
 	for _, v := range values {
-		fmt.Fprintf(f.io.Out, "name=\"%s\" host=\"%s\" value=\"%s\"\n", o.name, v.Node, v.Value)
+		o.printf("name=\"%s\" host=\"%s\" value=\"%s\"\n", o.name, v.Node, v.Value)
+		if o.xml != nil {
+			o.xml.Empty("attribute", "name", o.name, "value", v.Value, "host", v.Node)
+		}
 	}
-	return exitOK
+	return nil
 }

@@ -70,7 +70,7 @@ func TestAttributeTools(t *testing.T) {
 		{"crm_node", 64, "", "say what to show"},
 		{"crm_node -R n2", 64, "", "--force flag is required"},
 		{"crm_node --remove=n2 --force", 1, "", "running cluster"},
-		{"pacemakerd -$", 0, "Pacemaker 2.1.5 (Quorate " + version.Version + ")\n", ""}, // agents take the second word
+		{"pacemakerd -$", 0, "Pacemaker 3.0.2 (Quorate " + version.Version + ")\n", ""}, // agents take the second word
 		{"pacemakerd", 64, "", "quorated"},
 		{"crm_node -l", 1, "", "running cluster"},
 		{"cibadmin -R", 64, "", "Please supply XML"},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"strings"
@@ -15,9 +14,9 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/client/remote"
 	"github.com/quorate/quorate/crm/api/editor"
-	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/status"
+	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -61,12 +60,15 @@ func openBy(fetch func(*cluster) error) (*cluster, func(), error) {
 	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
 	c := &cluster{ctx: ctx}
 	if file != "" {
-		c.backend = &editor.File{Path: file}
-		err = c.load(false)
+		if c.backend, err = toolFile(file); err == nil {
+			err = c.load(false)
+		}
 	} else {
 		c.client = connect()
 		c.backend = &editor.Live{Client: c.client}
-		err = fetch(c)
+		if err = fetch(c); err == nil && c.doc != nil {
+			err = refuseImpersonation(c.doc)
+		}
 	}
 	if err != nil {
 		cancel()
@@ -103,6 +105,8 @@ func unopened(err error, live bool) error {
 	switch {
 	case errors.Is(err, editor.ErrNoCluster):
 		return fmt.Errorf("%w: %w", client.ErrNotRunning, err)
+	case errors.Is(err, fs.ErrNotExist) && !live:
+		return coded(exitNoSuch, "Could not connect to the CIB: %w", err)
 	case errors.Is(err, fs.ErrPermission) && live:
 		return coded(exitNoPermission, "you may not talk to the cluster: run it as root, or have the administrator put you into the group that may read (%w)", err)
 	}
@@ -236,7 +240,8 @@ func (c *cluster) setTransient(a command.Attribute) error {
 	case a.Write || a.KeepValue:
 		return nil // nothing waits in a file
 	}
-	return c.editStatus(func(doc *cib.Document, ed *cib.Editor) error {
+	return c.editFile(func(doc *cib.Document) error {
+		ed := cib.NewEditor(doc)
 		i, err := nodeState(doc, ed, a.Node)
 		if err != nil {
 			return err
@@ -246,6 +251,7 @@ func (c *cluster) setTransient(a command.Attribute) error {
 		} else {
 			ed.SetTransient(i, a.Name, a.Value)
 		}
+		*doc = *ed.Document()
 		return nil
 	})
 }
@@ -305,46 +311,26 @@ func (c *cluster) waitUnfencing(node string, deadline time.Time) error {
 	}
 }
 
-// editStatus changes the status section of the file that CIB_file names.
-func (c *cluster) editStatus(edit func(doc *cib.Document, ed *cib.Editor) error) error {
+// editFile changes the whole document in the file that the tools work on.
+func (c *cluster) editFile(edit func(doc *cib.Document) error) error {
 	file, ok := c.backend.(*editor.File)
 	if !ok {
 		return errors.New("the status of a running cluster is changed by log entries only")
 	}
-	snap, err := file.Load(c.ctx)
-	if err != nil {
-		return err
-	}
-	ed := cib.NewEditor(snap.Doc)
-	if err := edit(snap.Doc, ed); err != nil {
-		return err
-	}
-	doc := *ed.Document()
-	doc.Head.NumUpdates++
-	return file.Replace(c.ctx, snap, &doc)
+	return file.Edit(edit)
 }
 
-// replaceFile puts what edit makes of the document into the file that CIB_file names, when that is valid.
-func (c *cluster) replaceFile(edit func(doc *cib.Document) (*cib.Document, error)) error {
+// configurationTree returns the document as a tree: of a file as it is written there.
+func (c *cluster) configurationTree() (*xmltree.Element, error) {
 	file, ok := c.backend.(*editor.File)
 	if !ok {
-		return errors.New("only a file is replaced as a whole")
+		return xmltree.Parse(cibxml.Write(c.doc, cibxml.Options{NoStatus: true}))
 	}
-	snap, err := file.Load(c.ctx)
+	text, err := file.Read()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	doc, err := edit(snap.Doc)
-	if err != nil {
-		return err
-	}
-	if err := editor.Check(snap.Doc, doc); err != nil {
-		return err
-	}
-	if doc.Head.Epoch == snap.Doc.Head.Epoch {
-		doc.Head.Epoch, doc.Head.NumUpdates = doc.Head.Epoch+1, 0
-	}
-	return file.Replace(c.ctx, snap, doc)
+	return parseTree(text)
 }
 
 // nodeState is the index of a node's state in the status section.
@@ -383,55 +369,4 @@ func (c *cluster) changeOne(message string, scope client.Scope, edit func(doc *c
 	defer cancel()
 	_, err := editor.Change(ctx, c.backend, editor.Options{Message: message, Scope: scope}, edit)
 	return err
-}
-
-// toolVersion is the version of Pacemaker whose tools these are like; programs that drive them ask for it.
-const toolVersion = status.PacemakerVersion
-
-// frame is the frame of a tool: it prints errors in the manner of the tools and knows --help and --version.
-type frame struct {
-	name string
-	what string // one line
-	io   IO
-}
-
-func (f *frame) fail(code int, format string, a ...any) int {
-	fmt.Fprintf(f.io.Err, f.name+": "+format+"\n", a...)
-	return code
-}
-
-// failed reports an error of the work itself and returns its exit code.
-func (f *frame) failed(err error) int {
-	if err.Error() == "" {
-		return exitCode(err) // everything was said
-	}
-	return f.fail(exitCode(err), "%v", err)
-}
-
-// showVersion prints the version in one line, of which agents take the second word.
-func (f *frame) showVersion(features string) int {
-	fmt.Fprintln(f.io.Out, strings.TrimSpace(fmt.Sprintf("Pacemaker %s (Quorate %s) %s", toolVersion, version.Version, features)))
-	return exitOK
-}
-
-// parse reads the options; done says that the tool has ended with the code.
-func (f *frame) parse(args []string, options []option) (rest []string, code int, done bool) {
-	var help, ver bool
-	verbose := func(string) error { return nil }
-	options = append(options, option{short: 'V', long: "verbose", help: "accepted; messages are complete anyway", set: verbose},
-		option{short: 'h', long: "help", help: "show this help", set: flag(&help)},
-		option{long: "help-all", help: "the same as --help", set: flag(&help)},
-		option{short: '?', help: "the same as --help", set: flag(&help)},
-		option{short: '$', long: "version", help: "show the version", set: flag(&ver)})
-	rest, err := parse(args, options)
-	switch {
-	case err != nil:
-		return nil, f.fail(exitUsage, "%v; see %s --help", err, f.name), true
-	case help:
-		io.WriteString(f.io.Out, f.name+": "+f.what+"\n\nUsage: "+f.name+" [OPTION...]\n\n"+usage(options))
-		return nil, exitOK, true
-	case ver:
-		return nil, f.showVersion(""), true
-	}
-	return rest, 0, false
 }

@@ -16,38 +16,44 @@ import (
 type IO struct {
 	In       io.Reader
 	Out, Err io.Writer
+
+	verbose bool // --verbose was given
 }
 
 // tool is one compatibility tool: it gets the arguments without its name and returns the exit code.
 type tool func(io IO, args []string) int
 
 var tools = map[string]tool{
-	"attrd_updater":       attrdUpdater,
-	"corosync-cfgtool":    cfgTool,
-	"corosync-cmapctl":    cmapctl,
-	"corosync-quorumtool": quorumTool,
-	"ha_logger":           haLogger,
-	"cibadmin":            cibAdmin,
-	"crm_attribute":       crmAttribute,
-	"crm_diff":            crmDiff,
-	"crm_error":           crmError,
-	"crm_failcount":       crmFailcount,
-	"crm_master":          crmMaster,
-	"crm_mon":             crmMon,
-	"crm_node":            crmNode,
-	"crm_report":          crmReport,
-	"crm_resource":        crmResource,
-	"crm_rule":            crmRule,
-	"crm_shadow":          crmShadow,
-	"crm_simulate":        Simulate,
-	"crm_standby":         crmStandby,
-	"crm_ticket":          crmTicket,
-	"crm_verify":          crmVerify,
-	"crmadmin":            crmadmin,
-	"fence_disk":          fenceDisk,
-	"iso8601":             isoDates,
-	"pacemakerd":          pacemakerd,
-	"stonith_admin":       stonithAdmin,
+	"attrd_updater":        attrdUpdater,
+	"corosync-cfgtool":     cfgTool,
+	"corosync-cmapctl":     cmapctl,
+	"corosync-quorumtool":  quorumTool,
+	"ha_logger":            haLogger,
+	"cibadmin":             cibAdmin,
+	"crm_attribute":        crmAttribute,
+	"crm_diff":             crmDiff,
+	"crm_error":            crmError,
+	"crm_failcount":        crmFailcount,
+	"crm_master":           crmMaster,
+	"crm_mon":              crmMon,
+	"crm_node":             crmNode,
+	"crm_report":           crmReport,
+	"crm_resource":         crmResource,
+	"crm_rule":             crmRule,
+	"crm_shadow":           crmShadow,
+	"crm_simulate":         Simulate,
+	"crm_standby":          crmStandby,
+	"crm_ticket":           crmTicket,
+	"crm_verify":           crmVerify,
+	"crmadmin":             crmadmin,
+	"fence_disk":           fenceDisk,
+	"iso8601":              isoDates,
+	"pacemaker-based":      daemonMetadata("pacemaker-based", ""),
+	"pacemaker-controld":   daemonMetadata("pacemaker-controld", ""),
+	"pacemaker-fenced":     daemonMetadata("pacemaker-fenced", "fencing"),
+	"pacemaker-schedulerd": daemonMetadata("pacemaker-schedulerd", "cluster"),
+	"pacemakerd":           pacemakerd,
+	"stonith_admin":        stonithAdmin,
 }
 
 // Lookup returns the tool that goes by the base name of argv0.

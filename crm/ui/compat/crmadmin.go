@@ -97,6 +97,10 @@ func adminNodes(o *output, c *cluster, kinds string, export, quiet bool) error {
 	if kinds == "" {
 		kinds = "all"
 	}
+	if o.xml != nil {
+		o.xml.Open("nodes")
+		defer o.xml.Close("nodes")
+	}
 	for _, n := range v.Nodes {
 		kind := "cluster"
 		switch {

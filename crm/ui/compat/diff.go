@@ -31,15 +31,15 @@ func (s *diffSource) read(f *frame) (*xmltree.Element, error) {
 	case s.file == "-":
 		data, err = io.ReadAll(io.LimitReader(f.io.In, xmltree.MaxSize+1))
 	case s.file != "":
-		data, err = bounded.ReadFile(s.file, xmltree.MaxSize)
+		data, err = readDocument(s.file)
 	}
 	if err == nil {
 		data, err = cib.DecodeText(data)
 	}
 	if err != nil {
-		return nil, err
+		return nil, &codeError{exitDataErr, err}
 	}
-	root, err := xmltree.Parse(data)
+	root, err := parseTree(data)
 	if err != nil {
 		name := s.file
 		if name == "" {
@@ -67,6 +67,7 @@ func crmDiff(stdio IO, args []string) int {
 		{short: 'N', long: "new-string", value: true, arg: "XML", help: "compare it with this document itself", set: literal(&o.changed)},
 		{short: 'p', long: "patch", value: true, arg: "FILE", help: "apply this patch to it and write the result", set: file(&o.patch)},
 		{short: 'c', long: "cib", help: "the documents are CIBs: the patch has a digest of the result", set: flag(&o.cib)},
+		{short: 's', long: "stdin", help: "not served: standard input is the file -", set: refused("name standard input as the file -, such as --new=-")},
 		{short: 'u', long: "no-version", help: "leave versions out", set: flag(&o.noVersion)},
 	})
 	switch {
@@ -113,19 +114,29 @@ func (o *diffOptions) run(f *frame) (different bool, err error) {
 	}
 	if o.cib {
 		diff.Set("digest", digest(after, true))
+	} else {
+		diff = (&patchset{versions: !o.noVersion, order: true}).between(before, after)
 	}
 	_, err = fmt.Fprint(f.io.Out, diff.String())
 	return true, err
 }
 
-// digest is the checksum by which Pacemaker's tools compare documents; versioned ones are made of the bare text.
+// digest is the checksum by which Pacemaker's tools compare documents. Versioned ones are made of the bare text, without
+// the attributes that say who wrote it and when.
 func digest(root *xmltree.Element, versioned bool) string {
 	var b strings.Builder
-	if !versioned {
+	if versioned {
+		root = root.Copy()
+		root.Each(func(e *xmltree.Element) bool {
+			for _, name := range []string{"cib-last-written", "update-origin", "update-client", "update-user", "crm-debug-origin"} {
+				e.Unset(name)
+			}
+			return true
+		})
+		root.Compact(&b)
+	} else {
 		b.WriteByte(' ')
-	}
-	root.Compact(&b)
-	if !versioned {
+		root.Compact(&b)
 		b.WriteByte('\n')
 	}
 	sum := md5.Sum([]byte(b.String()))

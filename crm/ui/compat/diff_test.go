@@ -122,7 +122,7 @@ func TestCrmDiff(t *testing.T) {
 	}
 	// As Pacemaker 2.1.5 prints them for the same text.
 	write(old, "<cib epoch=\"1\">\n <a b=\"&lt;\"/></cib>")
-	if _, out, _ := runTool(t, "cibadmin --md5-sum -x "+old); out != "Digest: 53180874beb10d99a53f1456e73eb3a6\n" {
+	if _, out, _ := runTool(t, "cibadmin --md5-sum -x "+old); out != "53180874beb10d99a53f1456e73eb3a6\n" {
 		t.Errorf("md5-sum: %s", out)
 	}
 }

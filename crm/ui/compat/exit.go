@@ -3,6 +3,7 @@ package compat
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 
 	"github.com/quorate/quorate/crm/api"
@@ -23,6 +24,7 @@ const (
 	exitUnavailable   = 69
 	exitCantCreate    = 73
 	exitIOErr         = 74
+	exitProtocol      = 76
 	exitConfig        = 78
 	exitNotConnected  = 102
 	exitOld           = 103
@@ -89,9 +91,6 @@ var exitCodes = []namedCode{
 	{193, "CRM_EX_NONE", "No exit status available"},
 }
 
-// resultCodes are the codes of Pacemaker's own that crm_error knows beside those of the system.
-var resultCodes = []namedCode{}
-
 func findCode(list []namedCode, code int) (namedCode, bool) {
 	for _, c := range list {
 		if c.code == code {
@@ -110,10 +109,13 @@ func ExitCode(code int) (name, text string, ok bool) {
 // exitText says what an exit code means.
 func exitText(code int) string {
 	c, ok := findCode(exitCodes, code)
-	if !ok {
-		return "Unknown exit status"
+	switch {
+	case ok:
+		return c.text
+	case code > 128 && code < 193:
+		return "Interrupted by signal"
 	}
-	return c.text
+	return "Unknown exit status"
 }
 
 // codeError is an error with the exit code of the tool. A nil err means that everything was said already.
@@ -135,14 +137,61 @@ func coded(code int, format string, a ...any) error {
 	return &codeError{code, fmt.Errorf(format, a...)}
 }
 
+// stockError is an error in the words that scripts know from Pacemaker's tools. Its cause is printed before them with
+// --verbose, and where they alone would leave the user guessing.
+type stockError struct {
+	code  int
+	text  string
+	bare  bool // it is printed without the name of the tool
+	cause error
+}
+
+func (e *stockError) Error() string { return e.text }
+
+func (e *stockError) Unwrap() error { return e.cause }
+
+// saysEnough reports whether the words need no cause: the command itself names what is missing, there or denied.
+func (e *stockError) saysEnough() bool {
+	var denied *deniedError
+	return errors.As(e.cause, &denied) || errors.Is(e.cause, errOlder) || e.code == exitExists || e.code == exitInvalid ||
+		e.code == exitMultiple || e.code == exitNoSuch && !errors.Is(e.cause, fs.ErrNotExist)
+}
+
+// bare returns an error that is printed without the name of the tool.
+func bare(code int, format string, a ...any) error {
+	return &stockError{code: code, text: fmt.Sprintf(format, a...), bare: true}
+}
+
+// libraryText is how Pacemaker's CIB library words an error; "" = it has no such error.
+func libraryText(err error) string {
+	return map[int]string{
+		exitNoPermission: "Permission denied",
+		exitProtocol:     "Protocol not supported",
+		exitConfig:       "Update does not conform to the configured schema",
+		exitNotConnected: "Transport endpoint is not connected",
+		exitOld:          "Update was older than existing configuration",
+		exitNoSuch:       "No such device or address",
+		exitExists:       "File exists",
+	}[exitCode(err)]
+}
+
 // exitCode is what a tool ends with after err.
 func exitCode(err error) int {
 	var e *client.Error
 	var c *codeError
 	var invalid *editor.InvalidError
+	var stock *stockError
+	var denied *deniedError
+	var exists *existsError
 	switch {
 	case err == nil:
 		return exitOK
+	case errors.As(err, &stock):
+		return stock.code
+	case errors.As(err, &denied):
+		return exitNoPermission
+	case errors.As(err, &exists):
+		return exitExists
 	case errors.As(err, &c):
 		return c.code
 	case errors.Is(err, errNotSet):

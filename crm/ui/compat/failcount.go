@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -16,9 +17,17 @@ func crmFailcount(stdio IO, args []string) int {
 	quiet := false
 	do := func(name string) func(string) error { return func(string) error { what = name; return nil } }
 	rest, code, done := f.parse(args, []option{
-		{short: 'G', long: "query", help: "show the fail count", set: do("query")},
-		{short: 'D', long: "delete", help: "forget the failures", set: do("delete")},
-		{short: 'r', long: "resource", value: true, arg: "ID", help: "the resource", set: text(&resource)},
+		{short: 'G', long: "query", old: []string{"get-value"}, help: "show the fail count", set: do("query")},
+		{short: 'D', long: "delete", old: []string{"delete-attr"}, help: "forget the failures", set: do("delete")},
+		{short: 'v', long: "update", old: []string{"attr-value"}, value: true, arg: "0", help: "the same as --delete", set: func(s string) error {
+			if s != "0" {
+				return errors.New("a fail count can only be set to 0")
+			}
+			return do("delete")(s)
+		}},
+		{short: 'l', long: "lifetime", value: true, arg: "LIFETIME", help: "accepted; fail counts last until the node restarts", set: ignored},
+		{short: 'i', long: "attr-id", value: true, arg: "ID", help: "accepted", set: ignored},
+		{short: 'r', long: "resource", old: []string{"resource-id"}, value: true, arg: "ID", help: "the resource", set: text(&resource)},
 		{short: 'n', long: "operation", value: true, arg: "NAME", help: "only of this operation", set: text(&operation)},
 		{short: 'I', long: "interval", value: true, arg: "TIME", help: "of the operation", set: text(&interval)},
 		{short: 'N', long: "node", value: true, arg: "NODE", help: "on this node (default: this one)", set: text(&node)},
@@ -46,15 +55,19 @@ func crmFailcount(stdio IO, args []string) int {
 	if node, err = c.node(node); err != nil {
 		return f.failed(err)
 	}
-	if _, _, err := findResource(c.doc, resource); err != nil {
-		return f.failed(err)
-	}
 	if what == "delete" {
+		if _, _, err := findResource(c.doc, resource); err != nil {
+			return f.failed(err)
+		}
 		// The names of both the resource and its instances are forgotten.
 		if err := c.forget(command.Forget{Resource: resource, Node: node, Operation: operation, IntervalMS: ms, OnlyFailed: true}); err != nil {
 			return f.failed(err)
 		}
-		fmt.Fprintf(stdio.Out, "Cleaned up %s on %s\n", resource, node)
+		if c.client == nil {
+			fmt.Fprintf(stdio.Err, "Dry run: skipping clean-up of %s on %s due to CIB_file\n", resource, node)
+		} else {
+			fmt.Fprintf(stdio.Out, "Cleaned up %s on %s\n", resource, node)
+		}
 		return exitOK
 	}
 	name := "fail-count-" + resource

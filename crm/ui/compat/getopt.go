@@ -1,16 +1,19 @@
 package compat
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
 // option is one option of a compatibility tool, in the manner of getopt_long: short options may be bundled
 // ("-sSQ"), values may be attached ("-xFILE", "--xml-file=FILE") or follow.
 type option struct {
-	short byte   // 0 = none
-	long  string // "" = none
-	value bool   // takes a value
+	short byte     // 0 = none
+	long  string   // "" = none
+	old   []string // older long names, which count only when they are spelled out
+	value bool     // takes a value
 	// optional says that a value may be missing: it is attached, or the next argument if that is no option.
 	optional bool
 	help     string
@@ -86,7 +89,7 @@ func parse(args []string, options []option) (rest []string, err error) {
 
 func findShort(c byte, options []option) *option {
 	for i := range options {
-		if options[i].short == c {
+		if c != 0 && options[i].short == c {
 			return &options[i]
 		}
 	}
@@ -94,26 +97,24 @@ func findShort(c byte, options []option) *option {
 }
 
 func findLong(name string, options []option) (*option, error) {
-	var found *option
+	var found []*option
 	for i := range options {
 		o := &options[i]
-		if o.long == "" {
-			continue
-		}
-		if o.long == name {
+		switch {
+		case name == "":
+		case o.long == name || slices.Contains(o.old, name):
 			return o, nil
-		}
-		if name != "" && strings.HasPrefix(o.long, name) {
-			if found != nil {
-				return nil, &usageError{fmt.Sprintf("option '--%s' is ambiguous: --%s or --%s", name, found.long, o.long)}
-			}
-			found = o
+		case strings.HasPrefix(o.long, name):
+			found = append(found, o)
 		}
 	}
-	if found == nil {
+	switch len(found) {
+	case 0:
 		return nil, &usageError{fmt.Sprintf("unknown option '--%s'", name)}
+	case 1:
+		return found[0], nil
 	}
-	return found, nil
+	return nil, &usageError{fmt.Sprintf("option '--%s' is ambiguous: --%s or --%s", name, found[0].long, found[1].long)}
 }
 
 // usage renders the options for --help.
@@ -136,10 +137,20 @@ func usage(options []option) string {
 		case o.optional && o.arg != "":
 			left += "[=" + o.arg + "]"
 		}
-		fmt.Fprintf(&b, "%-34s %s\n", left, o.help)
+		help := o.help
+		if len(o.old) > 0 {
+			help += " (also --" + strings.Join(o.old, ", --") + ")"
+		}
+		fmt.Fprintf(&b, "%-34s %s\n", left, help)
 	}
 	return b.String()
 }
+
+// ignored is the setter of an option that changes nothing here.
+func ignored(string) error { return nil }
+
+// refused returns the setter of an option that cannot work here.
+func refused(why string) func(string) error { return func(string) error { return errors.New(why) } }
 
 func flag(p *bool) func(string) error { return func(string) error { *p = true; return nil } }
 

@@ -23,7 +23,8 @@ import (
 
 // monOptions are the options of crm_mon.
 type monOptions struct {
-	format, to, pid         string
+	format, to, pid, file   string
+	description             bool
 	legacyXML, cgi          bool
 	stylesheet, title       string
 	once, daemon, simple    bool
@@ -105,6 +106,9 @@ func (o *monOptions) table() []option {
 		{short: 'A', long: "show-node-attributes", help: "node attributes", set: show("attributes")},
 		{short: 'D', long: "hide-headers", help: "no summary", set: func(string) error { return o.include(false)("summary") }},
 		{short: 'R', long: "show-detail", help: "ids of nodes, each instance of a clone", set: func(string) error { o.detail = true; return nil }},
+		{long: "show-description", help: "descriptions of resources", set: flag(&o.description)},
+		{short: 'j', long: "pending", help: "accepted; pending operations are always shown", set: ignored},
+		{short: 'x', long: "xml-file", value: true, arg: "FILE", help: "show this file, as with CIB_file", set: text(&o.file)},
 		{short: 'b', long: "brief", help: "count resources by agent and node", set: flag(&o.brief)},
 		{short: 's', long: "simple-status", help: "one line for a monitoring system", set: flag(&o.simple)},
 		{short: 'i', long: "interval", value: true, arg: "TIME", help: "how often to look, such as 5s; default 5 seconds", set: o.setInterval},
@@ -188,7 +192,8 @@ func (o *monOptions) check() error {
 			clear(o.sections)
 		}
 		for _, name := range names {
-			o.sections[name] = c.on
+			// Text has the options only where they are asked for by their own name.
+			o.sections[name] = c.on && (name != "options" || c.name != "all" || o.format == "xml")
 		}
 	}
 	return nil
@@ -208,7 +213,10 @@ func crmMon(io IO, args []string) int {
 	if err := o.check(); err != nil {
 		return f.fail(exitUsage, "%v", err)
 	}
-	m := &mon{frame: f, o: &o, args: args}
+	if o.file != "" {
+		defer withFile(o.file)()
+	}
+	m := &mon{frame: f, o: &o, args: args, as: f.release()}
 	switch {
 	case o.daemon:
 		return m.daemon()
@@ -223,6 +231,7 @@ type mon struct {
 	*frame
 	o    *monOptions
 	args []string
+	as   release
 }
 
 // once shows the state once and returns the exit code.
@@ -231,7 +240,7 @@ func (m *mon) once() int {
 	if err != nil && m.o.format == "xml" {
 		// Programs that asked for XML get their answer as XML.
 		code := exitCode(err)
-		fmt.Fprint(m.io.Out, m.errorXML(code, err))
+		fmt.Fprint(m.io.Out, m.as.xml(m.errorXML(code, err)))
 		return code
 	}
 	if err != nil {
@@ -245,7 +254,7 @@ func (m *mon) once() int {
 
 func (m *mon) errorXML(code int, err error) string {
 	if m.o.legacyXML {
-		return "<crm_mon version=\"" + toolVersion + "\"/>\n"
+		return "<crm_mon version=\"" + m.as.version + "\"/>\n"
 	}
 	w := status.Result(append([]string{m.name}, m.args...)...)
 	status.EndResult(w, code, exitText(code), m.name+": "+err.Error())
@@ -320,12 +329,13 @@ func (m *mon) render() (string, error) {
 		return simpleStatus(v), nil
 	}
 	o := m.o.status(v)
+	o.OldWords = m.as.oldWords
 	o.Fencing = m.o.fencings(c.fencings())
 	switch m.o.format {
 	case "none":
 		return "", nil
 	case "xml":
-		return m.xml(v, o), nil
+		return m.as.xml(m.xml(v, o)), nil
 	case "html":
 		return m.html(htmlBody(m.text(v, o))), nil
 	}
@@ -342,7 +352,7 @@ func (o *monOptions) fencings(list []status.FencingEvent) []status.FencingEvent 
 func (o *monOptions) status(v *model.Cluster) status.Options {
 	s := status.Options{
 		Pending: true, Sparse: o.format != "xml",
-		ByNode: o.byNode, ActiveOnly: !o.inactive, Brief: o.brief, Detail: o.detail,
+		ByNode: o.byNode, ActiveOnly: !o.inactive, Brief: o.brief, Detail: o.detail, Descriptions: o.description,
 		NoNodes: !o.sections["nodes"], NoResources: !o.sections["resources"],
 		Attributes: o.sections["attributes"], FailCounts: o.sections["failcounts"], Operations: o.sections["operations"], Timing: o.timing,
 		Failures: o.sections["failures"], Sentences: !o.detail, Tickets: o.sections["tickets"],
@@ -355,7 +365,7 @@ func (o *monOptions) status(v *model.Cluster) status.Options {
 
 // chosen is what --node and --resource restrict the display to: an id, or all that have a tag. nil = everything.
 func chosen(v *model.Cluster, name string) map[string]bool {
-	if name == "" {
+	if name == "" || name == "*" {
 		return nil
 	}
 	set := map[string]bool{name: true}
@@ -367,6 +377,9 @@ func chosen(v *model.Cluster, name string) map[string]bool {
 
 func (m *mon) text(v *model.Cluster, o status.Options) string {
 	head := status.Summary(v, o)
+	if head == "" && m.o.sections["maint-mode"] {
+		head = status.MaintenanceText(v)
+	}
 	body := status.Text(v, o)
 	if head != "" && body != "" {
 		head += "\n"
@@ -379,7 +392,7 @@ func (m *mon) xml(v *model.Cluster, o status.Options) string {
 	summary := status.SummaryPartsXML(v, o)
 	body := summary + status.XML(v, o)
 	if m.o.legacyXML {
-		return "<crm_mon version=\"" + toolVersion + "\">\n" + body + "</crm_mon>\n"
+		return "<crm_mon version=\"" + m.as.version + "\">\n" + body + "</crm_mon>\n"
 	}
 	w := status.Result(append([]string{m.name}, m.args...)...)
 	w.Raw(body)

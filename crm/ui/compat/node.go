@@ -6,21 +6,24 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/cib/cibxml"
-	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
+// nodeOptions are the options of crm_node.
+type nodeOptions struct {
+	output
+	what     byte // the letter of the command; of several the last counts
+	argument string
+	force    bool
+}
+
 // crmNode is crm_node: names, numbers and quorum.
 func crmNode(io IO, args []string) int {
-	f := &frame{"crm_node", "names and ids of nodes, and quorum", io}
-	var what []byte
-	var id string
-	force := false
+	var o nodeOptions
 	ask := func(c byte) func(string) error {
-		return func(v string) error { what, id = append(what, c), v; return nil }
+		return func(v string) error { o.what, o.argument = c, v; return nil }
 	}
-	rest, code, done := f.parse(args, []option{
+	return o.serve(&frame{"crm_node", "names and ids of nodes, and quorum", io}, args, []option{
 		{short: 'n', long: "name", help: "name of this node", set: ask('n')},
 		{short: 'i', long: "cluster-id", help: "id of this node", set: ask('i')},
 		{short: 'l', long: "list", help: "all nodes: id, name, and member or lost", set: ask('l')},
@@ -28,117 +31,97 @@ func crmNode(io IO, args []string) int {
 		{short: 'q', long: "quorum", help: "1 with quorum, else 0", set: ask('q')},
 		{short: 'N', long: "name-for-id", value: true, arg: "ID", help: "name of the node with this id", set: ask('N')},
 		{short: 'R', long: "remove", value: true, arg: "NAME", help: "remove a node from the cluster for good, as \"crm cluster remove\"; needs --force", set: ask('R')},
-		{short: 'f', long: "force", help: "do what cannot be taken back", set: flag(&force)},
-		{short: 'Q', long: "quiet", help: "accepted", set: func(string) error { return nil }},
-	})
+		{short: 'f', long: "force", help: "do what cannot be taken back", set: flag(&o.force)},
+		{short: 'Q', long: "quiet", help: "accepted", set: ignored},
+		{short: 'C', long: "corosync", help: "accepted", set: ignored},
+	}, o.run)
+}
+
+func (o *nodeOptions) run(rest []string) error {
 	switch {
-	case done:
-		return code
 	case len(rest) > 0:
-		return f.fail(exitUsage, "unexpected argument %q; see crm_node --help", rest[0])
-	case len(what) == 0:
-		return f.fail(exitUsage, "say what to show; see crm_node --help")
+		return o.noArguments(rest)
+	case o.what == 0:
+		return coded(exitUsage, "say what to show; see crm_node --help")
+	case o.what == 'R' && !o.force:
+		return needsForce(exitUsage)
 	}
 	c, end, err := open()
 	if err != nil {
-		return f.failed(err)
+		return err
 	}
 	defer end()
-	// "-l -p" shows what the last of them says, as the tool does.
-	do := what[len(what)-1]
-	if do == 'R' {
-		if !force {
-			return f.fail(exitUsage, "The supplied command is considered dangerous.  To prevent accidental destruction of the cluster, the --force flag is required in order to proceed.")
-		}
-		if err := c.propose(&command.Entry{Kind: command.KindMemberRemove, MemberRemove: &command.MemberRemove{Name: id}}); err != nil {
-			return f.failed(err)
-		}
-		return exitOK
+	if o.what == 'R' {
+		return c.propose(&command.Entry{Kind: command.KindMemberRemove, MemberRemove: &command.MemberRemove{Name: o.argument}})
 	}
-	if do == 'n' {
+	if o.what == 'n' && o.xml == nil {
 		name, err := c.node("")
-		if err != nil {
-			return f.failed(err)
+		if err == nil {
+			o.printf("%s\n", name)
 		}
-		fmt.Fprintln(io.Out, name)
-		return exitOK
+		return err
 	}
 	l, err := c.local()
 	if err != nil {
-		return f.failed(err)
+		return err
 	}
+	members := slices.DeleteFunc(slices.Clone(c.state.Members), func(m command.Member) bool { return m.Removed })
+	switch o.what {
+	case 'q':
+		o.printf("%d\n", map[bool]int{true: 1}[l.Quorate])
+		if o.xml != nil {
+			o.xml.Empty("cluster-info", "quorum", strconv.FormatBool(l.Quorate))
+		}
+		return nil
+	case 'l', 'p':
+		o.listNodes(members, l)
+		return nil
+	}
+	for _, m := range members {
+		id := strconv.Itoa(int(m.NodeID))
+		switch {
+		case o.what == 'N' && id != o.argument || o.what != 'N' && m.Name != l.Node:
+			continue
+		case o.xml != nil:
+			o.xml.Empty("node-info", "nodeid", id, "uname", m.Name)
+		case o.what == 'i':
+			o.printf("%s\n", id)
+		default:
+			o.printf("%s\n", m.Name)
+		}
+		return nil
+	}
+	return fmt.Errorf("node %s: %w", o.argument, errNotSet)
+}
+
+// listNodes lists all members, or those of this node's partition.
+func (o *nodeOptions) listNodes(members []command.Member, l *api.Local) {
 	reached := map[string]bool{l.Node: true}
 	for _, p := range l.Peers {
 		reached[p.Node] = inPartition(&p, l.Quorate)
 	}
-	switch do {
-	case 'q':
-		fmt.Fprintln(io.Out, map[bool]int{true: 1}[l.Quorate])
-	case 'i', 'N':
-		for i := range c.state.Members {
-			m := &c.state.Members[i]
-			switch number := strconv.Itoa(int(m.NodeID)); {
-			case m.Removed:
-			case do == 'i' && m.Name == l.Node:
-				fmt.Fprintln(io.Out, number)
-				return exitOK
-			case do == 'N' && number == id:
-				fmt.Fprintln(io.Out, m.Name)
-				return exitOK
-			}
-		}
-		return f.failed(fmt.Errorf("node %s: %w", id, errNotSet))
-	default:
-		listNodes(f, c, l, reached, do == 'p')
+	if o.xml != nil {
+		o.xml.Open("nodes")
+		defer o.xml.Close("nodes")
 	}
-	return exitOK
-}
-
-func listNodes(f *frame, c *cluster, l *api.Local, reached map[string]bool, partition bool) {
 	var names []string
-	for i := range c.state.Members {
-		m := &c.state.Members[i]
-		if m.Removed {
-			continue
-		}
-		up := reached[m.Name]
-		if up {
+	for _, m := range members {
+		state := map[bool]string{true: "member", false: "lost"}[reached[m.Name]]
+		switch {
+		case o.what == 'p' && !reached[m.Name]:
+		case o.xml != nil:
+			o.xml.Empty("node", "id", strconv.Itoa(int(m.NodeID)), "name", m.Name, "state", state)
+		case o.what == 'p':
 			names = append(names, m.Name)
-		}
-		if !partition {
-			fmt.Fprintln(f.io.Out, m.NodeID, m.Name, map[bool]string{true: "member", false: "lost"}[up])
+		default:
+			o.printf("%d %s %s\n", m.NodeID, m.Name, state)
 		}
 	}
-	if partition {
-		fmt.Fprintln(f.io.Out, strings.Join(names, " "))
+	if o.what == 'p' {
+		o.printf("%s\n", strings.Join(names, " "))
 	}
 }
 
-// liveCIB returns the document of the running cluster, or of the file that CIB_file names, as XML.
-func liveCIB() ([]byte, error) {
-	c, end, err := openView()
-	if err != nil {
-		return nil, err
-	}
-	defer end()
-	if c.old { // have-quorum="0" says so, as in Pacemaker
-		l, err := c.local()
-		if err != nil {
-			return nil, err
-		}
-		if !l.StatusOnly { // else the daemon refuses below: a part must not pass for the whole
-			state, doc := *c.state, *c.doc
-			status.WithoutLeader(&doc, l)
-			state.Document = &doc
-			return cibxml.Write(status.CIB(&state, ""), cibxml.Options{}), nil
-		}
-	}
-	if c.client != nil {
-		// The daemon's form has what the policy sees: the state of nodes with their facts.
-		return c.client.CIB(c.ctx, false)
-	}
-	return cibxml.Write(c.doc, cibxml.Options{Plain: true}), nil
-}
 
 // inPartition reports whether this node reaches a peer. Of one without links it knows only what the leader says.
 func inPartition(p *api.Peer, quorate bool) bool {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/status"
 )
 
@@ -97,15 +98,10 @@ func (o *output) list(title, item string, names []string) {
 func (o *output) end(err error) int {
 	code := exitCode(err)
 	if o.xml == nil {
-		if err != nil && err.Error() != "" {
-			o.f.fail(code, "%v", err)
-		}
+		o.f.failed(err)
 	} else {
-		if err != nil && err.Error() != "" {
-			o.errors = append(o.errors, o.f.name+": "+err.Error())
-		}
-		status.EndResult(o.xml, code, exitText(code), o.errors...)
-		fmt.Fprint(o.f.io.Out, o.xml.String())
+		status.EndResult(o.xml, code, exitText(code), append(o.errors, o.f.messages(err)...)...)
+		fmt.Fprint(o.f.io.Out, o.f.release().xml(o.xml.String()))
 	}
 	if o.file != nil {
 		if err := o.file.Close(); err != nil && code == exitOK {
@@ -113,4 +109,37 @@ func (o *output) end(err error) int {
 		}
 	}
 	return code
+}
+
+// serve reads the options of a tool with --output-as, lets run do its work, and returns the exit code.
+func (o *output) serve(f *frame, args []string, options []option, run func(rest []string) error) int {
+	rest, code, done := f.parse(args, append(options, o.table()...))
+	if done {
+		return code
+	}
+	if err := o.begin(f, args); err != nil {
+		return f.failed(err)
+	}
+	return o.end(run(rest))
+}
+
+// noArguments refuses arguments that are no options.
+func (o *output) noArguments(rest []string) error {
+	if len(rest) > 0 {
+		return coded(exitUsage, "unexpected argument %q; see %s --help", rest[0], o.f.name)
+	}
+	return nil
+}
+
+// cdata writes an element with text that is not escaped.
+func (o *output) cdata(name, content string) {
+	content = strings.ReplaceAll(content, "]]>", "]]]]><![CDATA[>")
+	o.xml.Raw(fmt.Sprintf("%s<%s><![CDATA[%s]]></%s>\n", strings.Repeat("  ", o.xml.Depth()), name, content, name))
+}
+
+// tree writes an element of a document into the XML output.
+func (o *output) tree(e *xmltree.Element) {
+	var b strings.Builder
+	e.Write(&b, o.xml.Depth(), true)
+	o.xml.Raw(b.String())
 }

@@ -1,5 +1,12 @@
 package compat
 
+import (
+	"fmt"
+
+	"github.com/quorate/quorate/crm/base/version"
+	"github.com/quorate/quorate/crm/status"
+)
+
 // pacemakerd answers for the daemon of that name: the library of the OCF agents asks it for its version, and asks
 // crm_node for the name of the node only when it gets one; else agents take the machine's host name.
 func pacemakerd(io IO, args []string) int {
@@ -13,7 +20,9 @@ func pacemakerd(io IO, args []string) int {
 	case done:
 		return code
 	case features && len(rest) == 0:
-		return f.showVersion("ocf stonith systemd")
+		fmt.Fprintf(io.Out, "Pacemaker %s (Quorate %s) ocf stonith systemd\n Supporting v%s: lsb ocf service stonith systemd\n",
+			f.release().version, version.Version, status.PacemakerFeatureSet)
+		return exitOK
 	}
 	return f.fail(exitUsage, "this only tells the version: the daemon is quorated, see \"crm cluster start\"")
 }

@@ -1,43 +1,68 @@
 package compat
 
 import (
-	"errors"
+	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/quorate/quorate/crm/cib/xmltree"
 )
 
 // A patchset is a <diff format="2">: deletions, changed attributes, creations and moves, each with the path of its element.
+// The position of a creation or a move is that in the result. Comments are children like others, except for those that
+// carry Quorate's own settings and the comments of the crm shell: a patch neither names nor counts them, so that it fits
+// whether or not the program that edited the document has kept them.
 
 // versionNames are the attributes of <cib> that count its versions, the most weighty first.
 var versionNames = []string{"admin_epoch", "epoch", "num_updates"}
 
+// uncounted reports whether e is a comment that patches pass over.
+func uncounted(e *xmltree.Element) bool {
+	return e.Name == xmltree.CommentName && (strings.HasPrefix(e.Text, "#") || strings.HasPrefix(e.Text, "quorate-"))
+}
+
+// patchable returns a copy of a tree without the comments that patches pass over.
+func patchable(root *xmltree.Element) *xmltree.Element {
+	root = root.Copy()
+	root.Each(func(e *xmltree.Element) bool {
+		e.Children = slices.DeleteFunc(e.Children, uncounted)
+		return true
+	})
+	return root
+}
+
+// patchset collects the steps that make one tree of another.
+type patchset struct {
+	versions           bool // changes of the version are steps, too
+	order bool // attributes that have changed places are listed, too
+	deletions, changes []*xmltree.Element
+}
+
 // differences returns the patchset that makes b of a; nil = they are equal. versions says that it carries those of both.
 func differences(a, b *xmltree.Element, versions bool) *xmltree.Element {
-	var list []*xmltree.Element
-	removed(a, b, &list)
-	changed(a, b, versions, &list)
-	if len(list) == 0 {
+	return (&patchset{versions: versions}).between(a, b)
+}
+
+func (p *patchset) between(a, b *xmltree.Element) *xmltree.Element {
+	p.compare(patchable(a), patchable(b))
+	if len(p.deletions)+len(p.changes) == 0 {
 		return nil
 	}
 	diff := xmltree.New("diff", "format", "2")
-	if versions {
-		v := &xmltree.Element{Name: "version"}
-		for _, x := range []struct {
-			name string
-			root *xmltree.Element
-		}{{"source", a}, {"target", b}} {
-			e := &xmltree.Element{Name: x.name}
-			for _, n := range versionNames {
-				e.Set(n, strconv.Itoa(numberOf(x.root, n)))
-			}
-			v.Add(e)
+	if p.versions {
+		source, target := xmltree.New("source"), xmltree.New("target")
+		for _, name := range versionNames {
+			source.Set(name, strconv.Itoa(numberOf(a, name)))
+			target.Set(name, strconv.Itoa(numberOf(b, name)))
 		}
+		v := xmltree.New("version")
+		v.Add(source)
+		v.Add(target)
 		diff.Add(v)
 	}
-	for _, c := range list {
-		diff.Add(c)
+	for _, step := range append(p.deletions, p.changes...) {
+		diff.Add(step)
 	}
 	return diff
 }
@@ -47,91 +72,91 @@ func numberOf(e *xmltree.Element, name string) int {
 	return n
 }
 
-// counterpart finds the child of another version of the parent that is the same object: of its name and id.
-func counterpart(list []*xmltree.Element, e *xmltree.Element) int {
-	id, has := e.Attr("id")
-	return slices.IndexFunc(list, func(x *xmltree.Element) bool {
-		other, had := x.Attr("id")
-		return x.Name == e.Name && had == has && other == id
-	})
-}
-
 func change(operation, path string) *xmltree.Element {
 	return xmltree.New("change", "operation", operation, "path", path)
 }
 
-// removed lists what a has and b has not.
-func removed(a, b *xmltree.Element, list *[]*xmltree.Element) {
-	for _, child := range a.Children {
-		if i := counterpart(b.Children, child); i >= 0 {
-			removed(child, b.Children[i], list)
-		} else {
-			*list = append(*list, change("delete", child.Path()))
+func changeAt(operation, path string, position int) *xmltree.Element {
+	return xmltree.New("change", "operation", operation, "path", path, "position", strconv.Itoa(position))
+}
+
+// compare lists what differs between two versions of an element.
+func (p *patchset) compare(a, b *xmltree.Element) {
+	p.compareAttributes(a, b)
+	oldKeys, newKeys := xmltree.ChildKeys(a), xmltree.ChildKeys(b)
+	kept := make(map[string]bool, len(newKeys))
+	for _, key := range newKeys {
+		kept[key] = true
+	}
+	var stayers []*xmltree.Element
+	rank := make(map[string]int) // among those that stay, in the old order
+	for i, child := range a.Children {
+		switch {
+		case kept[oldKeys[i]]:
+			rank[oldKeys[i]] = len(stayers)
+			stayers = append(stayers, child)
+		case child.Name == xmltree.CommentName:
+			p.deletions = append(p.deletions, changeAt("delete", a.Path()+"/comment", len(stayers)))
+		default:
+			p.deletions = append(p.deletions, change("delete", child.Path()))
+		}
+	}
+	// A child is left where it is if it has its old rank, and no child before it had a later one.
+	seen, latest := 0, -1
+	for i, child := range b.Children {
+		old, stays := rank[newKeys[i]]
+		if stays {
+			inPlace := old == seen && old > latest
+			seen++
+			switch {
+			case child.Name != xmltree.CommentName:
+				p.compare(stayers[old], child)
+				if !inPlace {
+					p.changes = append(p.changes, changeAt("move", child.Path(), i))
+				}
+			case !inPlace: // a comment has no path to move it by
+				p.deletions = append(p.deletions, changeAt("delete", a.Path()+"/comment", old))
+				stays = false
+			}
+			latest = max(latest, old)
+		}
+		if !stays {
+			step := changeAt("create", b.Path(), i)
+			step.Add(child.Copy())
+			p.changes = append(p.changes, step)
 		}
 	}
 }
 
-// changed lists what is new or otherwise in b.
-func changed(a, b *xmltree.Element, versions bool, list *[]*xmltree.Element) {
-	attributes := &xmltree.Element{Name: "change-list"}
-	note := func(name, operation, value string) {
-		if !versions && b.Parent == nil && slices.Contains(versionNames, name) {
-			return
+func (p *patchset) compareAttributes(a, b *xmltree.Element) {
+	list := xmltree.New("change-list")
+	counts := func(name string) bool { return p.versions || b.Parent != nil || !slices.Contains(versionNames, name) }
+	kept := slices.DeleteFunc(slices.Clone(a.Attrs), func(x xmltree.Attr) bool { _, has := b.Attr(x.Name); return !has })
+	for _, x := range b.Attrs {
+		old, had := a.Attr(x.Name)
+		moved := false
+		if had && len(kept) > 0 {
+			moved, kept = p.order && kept[0].Name != x.Name, kept[1:]
 		}
-		c := xmltree.New("change-attr", "name", name, "operation", operation)
-		if operation == "set" {
-			c.Set("value", value)
+		if (!had || old != x.Value || moved) && counts(x.Name) {
+			list.Add(xmltree.New("change-attr", "name", x.Name, "operation", "set", "value", x.Value))
 		}
-		attributes.Add(c)
 	}
 	for _, x := range a.Attrs {
-		if _, ok := b.Attr(x.Name); !ok {
-			note(x.Name, "unset", "")
+		if _, has := b.Attr(x.Name); !has && counts(x.Name) {
+			list.Add(xmltree.New("change-attr", "name", x.Name, "operation", "unset"))
 		}
 	}
-	for _, x := range b.Attrs {
-		if old, ok := a.Attr(x.Name); !ok || old != x.Value {
-			note(x.Name, "set", x.Value)
-		}
+	if len(list.Children) == 0 {
+		return
 	}
-	if len(attributes.Children) > 0 {
-		c := change("modify", b.Path())
-		c.Add(attributes)
-		result := &xmltree.Element{Name: "change-result"}
-		result.Add(&xmltree.Element{Name: b.Name, Attrs: slices.Clone(b.Attrs)})
-		c.Add(result)
-		*list = append(*list, c)
-	}
-	// now is what the children are after each step, so that positions are right when the steps are taken in turn.
-	now := slices.DeleteFunc(slices.Clone(a.Children), func(x *xmltree.Element) bool { return counterpart(b.Children, x) < 0 })
-	for i, child := range b.Children {
-		if counterpart(now, child) >= 0 {
-			continue
-		}
-		at := min(i, len(now))
-		c := change("create", b.Path())
-		c.Set("position", strconv.Itoa(at))
-		c.Add(child.Copy())
-		*list = append(*list, c)
-		now = slices.Insert(now, at, child)
-	}
-	for i, child := range b.Children {
-		at := counterpart(now, child)
-		if at != i {
-			c := change("move", child.Path())
-			c.Set("position", strconv.Itoa(i))
-			*list = append(*list, c)
-			moved := now[at]
-			now = slices.Insert(slices.Delete(now, at, at+1), i, moved)
-		}
-		if old := counterpart(a.Children, child); old >= 0 {
-			changed(a.Children[old], child, versions, list)
-		}
-	}
+	result := xmltree.New("change-result")
+	result.Add(&xmltree.Element{Name: b.Name, Attrs: slices.Clone(b.Attrs)})
+	step := change("modify", b.Path())
+	step.Add(list)
+	step.Add(result)
+	p.changes = append(p.changes, step)
 }
-
-// errOldPatch is what a patch gets that was not made for the present version.
-var errOldPatch = &codeError{exitOld, errors.New("the patch was made for an older configuration: Update was older than existing configuration")}
 
 // checkVersion refuses a patchset for another version than the present one. Updates of the status are not counted: they come at
 // any time, and a patch is about the configuration.
@@ -140,20 +165,18 @@ func checkVersion(root, diff *xmltree.Element) error {
 	if v == nil || v.Child("source") == nil || v.Child("target") == nil {
 		return nil
 	}
-	for _, n := range versionNames[:2] {
-		if numberOf(v.Child("source"), n) != numberOf(root, n) {
-			return errOldPatch
-		}
-	}
-	for _, n := range versionNames {
-		if a, b := numberOf(v.Child("source"), n), numberOf(v.Child("target"), n); a != b {
-			if b < a {
-				return errOldPatch
-			}
-			break
-		}
+	source, target := versionOf(v.Child("source")), versionOf(v.Child("target"))
+	if !slices.Equal(source[:2], versionOf(root)[:2]) || slices.Compare(target, source) < 0 {
+		return errOlder
 	}
 	return nil
+}
+
+// placement is a child that a patchset creates or moves.
+type placement struct {
+	parent   *xmltree.Element
+	children []*xmltree.Element // the child, after the comments that go with it
+	position int
 }
 
 // applyPatch takes the steps of a patchset on a tree. What skip names may be absent.
@@ -161,37 +184,111 @@ func applyPatch(root, diff *xmltree.Element, skip func(path string) bool) error 
 	if diff.Name != "diff" || attrOf(diff, "format") != "2" {
 		return coded(exitDataErr, "the patch is no <diff format=\"2\">, as crm_diff writes it")
 	}
-	for _, c := range diff.Children {
-		if c.Name != "change" {
+	// All paths are looked up before anything is taken out, and all is taken out before anything is put in.
+	var steps, targets []*xmltree.Element
+	for _, step := range diff.Children {
+		if step.Name != "change" {
 			continue
 		}
-		operation, path := attrOf(c, "operation"), attrOf(c, "path")
-		x, err := xmltree.ParseXPath(path)
-		if err != nil {
-			return &codeError{exitDataErr, err}
-		}
-		found, err := x.Find(root)
-		if err != nil {
-			return &codeError{exitDataErr, err}
-		}
-		if len(found) == 0 {
-			if skip != nil && skip(path) {
-				continue
-			}
+		path := attrOf(step, "path")
+		target, err := patchTarget(root, step, targets)
+		switch {
+		case err != nil:
+			return err
+		case target != nil:
+			steps, targets = append(steps, step), append(targets, target)
+		case skip == nil || !skip(path):
 			return coded(exitOld, "the patch does not fit: there is no %s", path)
 		}
-		if err := applyChange(found[0], c, operation); err != nil {
-			return err
+		if target != nil && attrOf(step, "operation") == "create" {
+			// It is put at the end for now, where later steps find it.
+			if len(step.Children) != 1 {
+				return coded(exitDataErr, "a creation in the patch has %d elements instead of one", len(step.Children))
+			}
+			targets[len(targets)-1] = step.Children[0].Copy()
+			target.Add(targets[len(targets)-1])
 		}
+	}
+	var placements []placement
+	for i, step := range steps {
+		target := targets[i]
+		switch operation := attrOf(step, "operation"); operation {
+		case "delete":
+			target.Remove()
+		case "create", "move":
+			position, err := strconv.Atoi(attrOf(step, "position"))
+			if err != nil || target.Parent == nil {
+				continue // it stays at the end
+			}
+			again := slices.IndexFunc(placements, func(p placement) bool { return p.children[len(p.children)-1] == target })
+			if again >= 0 {
+				placements[again].position = position
+			} else {
+				placements = append(placements, placement{target.Parent, takeOut(target, operation == "move"), position})
+			}
+		case "modify":
+			if err := modifyAttributes(target, step); err != nil {
+				return err
+			}
+		default:
+			return coded(exitDataErr, "the patch has the unknown operation %q", operation)
+		}
+	}
+	slices.SortStableFunc(placements, func(a, b placement) int { return cmp.Compare(a.position, b.position) })
+	for _, p := range placements {
+		p.parent.Children = slices.Insert(p.parent.Children, placeOf(p.parent.Children, p.position), p.children...)
 	}
 	return nil
 }
 
-// placeOf is where the nth child stands: comments are not counted, and go with what follows them.
+// patchTarget returns the element that a step names; nil = there is none. taken are those of the steps before.
+func patchTarget(root, step *xmltree.Element, taken []*xmltree.Element) (*xmltree.Element, error) {
+	path, isComment := strings.CutSuffix(attrOf(step, "path"), "/comment")
+	x, err := xmltree.ParseXPath(path)
+	if err != nil {
+		return nil, &codeError{exitDataErr, err}
+	}
+	found, err := x.Find(root)
+	if err != nil {
+		return nil, &codeError{exitDataErr, err}
+	}
+	if len(found) == 0 {
+		return nil, nil
+	}
+	if !isComment {
+		return found[0], nil
+	}
+	// The comment at the position, or the next one after it: the position does not count what is deleted before it.
+	children := found[0].Children
+	for _, child := range children[placeOf(children, numberOf(step, "position")):] {
+		if child.Name == xmltree.CommentName && !uncounted(child) && !slices.Contains(taken, child) {
+			return child, nil
+		}
+	}
+	return nil, nil
+}
+
+// takeOut removes an element from its parent and returns it, if wanted after the shell's comments that stand before it.
+func takeOut(e *xmltree.Element, withComments bool) []*xmltree.Element {
+	siblings := e.Parent.Children
+	end := slices.Index(siblings, e) + 1
+	if end == 0 {
+		return []*xmltree.Element{e}
+	}
+	begin := end - 1
+	for withComments && begin > 0 && uncounted(siblings[begin-1]) && strings.HasPrefix(siblings[begin-1].Text, "#") {
+		begin--
+	}
+	taken := slices.Clone(siblings[begin:end])
+	e.Parent.Children = slices.Delete(siblings, begin, end)
+	return taken
+}
+
+// placeOf is where the nth child stands; comments that are not counted go with what follows them.
 func placeOf(children []*xmltree.Element, n int) int {
 	at := 0
 	for i, c := range children {
-		if c.Name == xmltree.CommentName {
+		if uncounted(c) {
 			continue
 		}
 		if n <= 0 {
@@ -202,45 +299,26 @@ func placeOf(children []*xmltree.Element, n int) int {
 	return len(children)
 }
 
-func applyChange(target, c *xmltree.Element, operation string) error {
-	place := func(parent, e *xmltree.Element) {
-		at := len(parent.Children)
-		if text, ok := c.Attr("position"); ok {
-			if n, err := strconv.Atoi(text); err == nil {
-				at = placeOf(parent.Children, n)
-			}
-		}
-		e.Parent = parent
-		parent.Children = slices.Insert(parent.Children, at, e)
+func modifyAttributes(target, step *xmltree.Element) error {
+	list := step.Child("change-list")
+	if list == nil {
+		return coded(exitDataErr, "a modification in the patch has no change-list")
 	}
-	switch operation {
-	case "delete":
-		target.Remove()
-	case "create":
-		if len(c.Children) != 1 {
-			return coded(exitDataErr, "a creation in the patch has %d elements instead of one", len(c.Children))
+	for _, a := range list.Children {
+		switch {
+		case a.Name != "change-attr":
+		case attrOf(a, "operation") == "unset":
+			target.Unset(attrOf(a, "name"))
+		default:
+			target.Set(attrOf(a, "name"), attrOf(a, "value"))
 		}
-		place(target, c.Children[0].Copy())
-	case "move":
-		if parent := target.Parent; parent != nil {
-			target.Remove()
-			place(parent, target)
+	}
+	if result := step.Child("change-result"); result != nil && result.Child(target.Name) != nil {
+		order := result.Child(target.Name).Attrs
+		rank := func(x xmltree.Attr) uint { // what the result does not have comes last
+			return uint(slices.IndexFunc(order, func(y xmltree.Attr) bool { return y.Name == x.Name }))
 		}
-	case "modify":
-		list := c.Child("change-list")
-		if list == nil {
-			return coded(exitDataErr, "a modification in the patch has no change-list")
-		}
-		for _, a := range list.Children {
-			name := attrOf(a, "name")
-			if attrOf(a, "operation") == "unset" {
-				target.Attrs = slices.DeleteFunc(target.Attrs, func(x xmltree.Attr) bool { return x.Name == name })
-			} else {
-				target.Set(name, attrOf(a, "value"))
-			}
-		}
-	default:
-		return coded(exitDataErr, "the patch has the unknown operation %q", operation)
+		slices.SortStableFunc(target.Attrs, func(x, y xmltree.Attr) int { return cmp.Compare(rank(x), rank(y)) })
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func reportWords(f *frame, args []string) (words []string, code int, done bool) 
 	case done:
 		return nil, code, true
 	case ver:
-		return nil, f.showVersion(""), true
+		return nil, f.showVersion(), true
 	case masked != "":
 		return nil, f.fail(exitUnimplemented, "-p is not served: look through the files before you give them away"), true
 	case test != "":

@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy/action"
 	"github.com/quorate/quorate/crm/policy/model"
+	"github.com/quorate/quorate/crm/policy/values"
 )
 
 // agentOperations are the commands that run an agent on this node, with its operation.
@@ -42,11 +43,16 @@ func (o *resourceOptions) runAgent(c *cluster, r *model.Resource) error {
 		shown = resourceAgent{id: o.id, class: r.Class, provider: r.Provider, kind: r.Type}
 		req.Resource = cmp.Or(r.ConfigID, r.ID)
 		if o.argument != "" {
+			_ = o.pair("OCF_CHECK_LEVEL=" + o.argument) // it has a name
+		}
+		if len(o.options) > 0 {
 			p, _, err := findResource(c.doc, req.Resource)
 			if err != nil {
 				return err
 			}
-			cib.SetValue(&c.doc.Config, &p.Params, p.ID+"-instance_attributes", "OCF_CHECK_LEVEL", o.argument)
+			for _, name := range slices.Sorted(maps.Keys(o.options)) {
+				cib.SetValue(&c.doc.Config, &p.Params, p.ID+"-instance_attributes", name, o.options[name])
+			}
 			req.Edited = cibxml.Write(c.doc, cibxml.Options{NoStatus: true})
 		}
 	} else {
@@ -68,11 +74,37 @@ func (o *resourceOptions) runAgent(c *cluster, r *model.Resource) error {
 	if err != nil {
 		return err
 	}
-	shown.show(o, reply)
-	if reply.RC != 0 || !reply.Complete {
-		return coded(cmp.Or(reply.RC, exitError), "Error performing operation: %s", exitText(cmp.Or(reply.RC, exitError)))
+	return shown.report(o, reply)
+}
+
+// validateHere has an agent of this machine check the parameters of r, or with nil those of the command line.
+func (o *resourceOptions) validateHere(v *model.Cluster, r *model.Resource) error {
+	agent, params := resourceAgent{class: o.class, provider: o.provider, kind: o.agent}, map[string]string{}
+	if r != nil {
+		if r.Kind != cib.Primitive {
+			if r = onlyPrimitive(r); r == nil {
+				return coded(exitUnimplemented, "%s has no agent of its own: name a primitive in it", o.id)
+			}
+		}
+		agent = resourceAgent{id: o.id, class: r.Class, provider: r.Provider, kind: r.Type}
+		maps.Copy(params, values.Params(v, r, nil))
 	}
-	return nil
+	maps.Copy(params, o.options)
+	reply, err := validateHere(joined(":", agent.class, agent.provider, agent.kind), cmp.Or(o.id, validated), o.argument, params)
+	if err != nil {
+		return err
+	}
+	return agent.report(o, reply)
+}
+
+// report shows an agent's answer, whose code is that of the tool.
+func (a resourceAgent) report(o *resourceOptions, reply *api.RunReply) error {
+	a.show(o, reply)
+	if reply.RC == 0 && reply.Complete {
+		return nil
+	}
+	code := cmp.Or(reply.RC, exitError)
+	return &stockError{code: code, text: "Error performing operation: " + exitText(code)}
 }
 
 // onlyPrimitive is what a clone is made of, if that is a primitive.
@@ -141,6 +173,9 @@ func (o *resourceOptions) digests(c *cluster, v *model.Cluster, r *model.Resourc
 	if r.Kind != cib.Primitive {
 		return coded(exitUnimplemented, "Error performing operation: %s", exitText(exitUnimplemented))
 	}
+	if ms, err := parseInterval(o.options["CRM_meta_interval"]); err != nil || ms != 0 {
+		return coded(exitUnimplemented, "CRM_meta_interval: only the digests of a start are shown, not those of recurring operations")
+	}
 	var history []cib.HistoryOp
 	for _, n := range c.doc.Status.Nodes {
 		for _, h := range n.History {
@@ -156,7 +191,11 @@ func (o *resourceOptions) digests(c *cluster, v *model.Cluster, r *model.Resourc
 		}
 		return nil
 	}
-	o.xml.Open("digests", "resource", o.id, "node", o.node, "task", "start", "interval", "0ms")
+	task := "start"
+	if at := slices.IndexFunc(history, func(e cib.HistoryOp) bool { return strings.HasSuffix(e.ID, "_last_0") }); at >= 0 {
+		task = history[at].Operation
+	}
+	o.xml.Open("digests", "resource", o.id, "node", o.node, "task", task, "interval", "0ms")
 	for _, x := range d {
 		o.xml.Open("digest", "type", x.Type, "hash", x.Hash)
 		var list []string

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -23,130 +22,34 @@ func localTime(seconds int64) string {
 	return time.Unix(seconds, 0).Format("Mon Jan _2 15:04:05 2006")
 }
 
-// setParameter sets or deletes one value of a resource.
-func (o *resourceOptions) setParameter(c *cluster) error {
-	var said string
-	err := c.change(o.message()+" "+o.argument, func(doc *cib.Document) error {
-		said = ""
-		r, parent, err := findResource(doc, o.id)
-		if err != nil {
-			return err
-		}
-		list, kind := &r.Params, "instance_attributes"
-		switch {
-		case o.meta:
-			// A clone carries the meta-attributes of its instances.
-			if parent != nil && parent.Kind == cib.Clone && !o.force {
-				said = fmt.Sprintf("Performing update of '%s' on '%s', the parent of '%s'\n", o.argument, parent.ID, r.ID)
-				r = parent
-			}
-			list, kind = &r.Meta, "meta_attributes"
-		case o.util:
-			list, kind = &r.Utilization, "utilization"
-		}
-		if !o.meta && r.Kind != cib.Primitive && r.Kind != cib.Template {
-			return coded(exitUsage, "%s is a %s: only primitives have %s; use --meta for meta-attributes", r.ID, r.Kind, kind)
-		}
-		text, err := o.edit(doc, r, list, r.ID+"-"+kind)
-		said += text
-		return err
-	})
-	if err == nil && !o.quiet {
-		o.printf("%s", said)
-	}
-	return err
-}
-
-// edit changes one value in a list of sets and says what it did.
-func (o *resourceOptions) edit(doc *cib.Document, r *cib.Resource, list *[]cib.AttributeSet, setID string) (string, error) {
-	one := *list
-	if o.set != "" || o.nvpair != "" {
-		one = nil
-		for i := range *list {
-			if s := &(*list)[i]; (o.set == "" || s.ID == o.set) && (o.nvpair == "" || slices.ContainsFunc(s.Pairs, func(p cib.NVPair) bool { return p.ID == o.nvpair })) {
-				one = append(one, *s)
-			}
-		}
-		if o.set != "" {
-			setID = o.set
-		}
-	}
-	name := o.argument
-	if o.meta {
-		name = cib.NameOf(one, cib.CanonicalMeta, name)
-	}
-	if o.what == "delete-parameter" {
-		id := valueID(one, name)
-		if id == "" {
-			return "", nil
-		}
-		for i := range *list {
-			s := &(*list)[i]
-			s.Pairs = slices.DeleteFunc(s.Pairs, func(p cib.NVPair) bool { return p.ID == id })
-		}
-		return fmt.Sprintf("Deleted '%s' option: id=%s name=%s\n", r.ID, id, name), nil
-	}
-	old := valueID(one, name)
-	if old != "" {
-		for i := range *list {
-			for j := range (*list)[i].Pairs {
-				if p := &(*list)[i].Pairs[j]; p.ID == old {
-					p.Value, p.NoValue = o.value, false
-				}
-			}
-		}
-		return fmt.Sprintf("Set '%s' option: id=%s name=%s value=%s\n", r.ID, old, name, o.value), nil
-	}
-	if o.set != "" {
-		setIn(&doc.Config, list, nil, o.set, name, o.value)
-	} else {
-		cib.SetValue(&doc.Config, list, setID, name, o.value)
-	}
-	id := ""
-	for i := range *list {
-		if x := valueID((*list)[i:i+1], name); x != "" && (id == "" || (*list)[i].ID == o.set) {
-			id, setID = x, (*list)[i].ID
-		}
-	}
-	return fmt.Sprintf("Set '%s' option: id=%s set=%s name=%s value=%s\n", r.ID, id, setID, name, o.value), nil
-}
-
-// valueID is the id of the first value of that name; "" = none.
-func valueID(list []cib.AttributeSet, name string) string {
-	for i := range list {
-		for _, p := range list[i].Pairs {
-			if p.Name == name {
-				return p.ID
-			}
-		}
-	}
-	return ""
-}
-
 // place makes the constraint of --move or --ban.
 func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
+	if strings.Contains(o.id, ":") && !r.Unique {
+		return failedOperation(exitInvalid, "Cannot operate on clone resource instance '%s'", o.id)
+	}
 	end, err := o.constraintEnd()
 	if err != nil {
 		return err
 	}
 	places := activeOn(r, false)
+	from := o.node
 	if o.node == "" || o.what == "move" && o.force && !slices.Contains(places, o.node) {
-		here, err := o.here(r, places)
-		if err != nil {
-			return err
-		}
-		if err := o.banFrom(c, r, here, end); err != nil || o.node == "" {
+		if from, err = o.here(r, places); err != nil {
 			return err
 		}
 	}
-	if o.what == "ban" {
-		return o.banFrom(c, r, o.node, end)
+	if o.what == "ban" || o.node == "" {
+		return o.banFrom(c, r, from, end)
 	}
 	if slices.Equal(places, []string{o.node}) && !o.force && !o.promoted {
-		return coded(exitExists, "Error performing operation: Requested item already exists: %s is on %s already", o.id, o.node)
+		return coded(exitExists, "%s is on %s already", o.id, o.node)
 	}
+	// The move comes before the ban, which alone would send the resource to any node.
 	_, err = c.order(o.request(r, ops.Request{Order: "move", Node: o.node, Until: end, Message: o.message() + " to " + o.node}))
-	return err
+	if err != nil || from == o.node {
+		return err
+	}
+	return o.banFrom(c, r, from, end)
 }
 
 // request completes an order for a resource. An instance stands for its primitive.
@@ -227,10 +130,25 @@ func (o *resourceOptions) clear(c *cluster, r *model.Resource) error {
 	return err
 }
 
+// clearExpired takes back the moves and bans of all resources that have expired.
+func (o *resourceOptions) clearExpired(c *cluster, v *model.Cluster) error {
+	cleared := make(map[string]bool)
+	for i := range c.doc.Config.Constraints {
+		p, placed := c.doc.Config.Constraints[i].Placement()
+		if r, err := mustResource(v, p.Resource); placed && err == nil && !cleared[p.Resource] {
+			cleared[p.Resource] = true
+			if err := o.clear(c, r); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // delete removes a resource of the named kind.
 func (o *resourceOptions) delete(c *cluster) error {
 	if o.kind == "" {
-		return coded(exitNoSuch, "You need to specify a resource type with -t")
+		return failedOperation(exitNoSuch, "You need to specify a resource type with -t")
 	}
 	return c.change(o.message(), func(doc *cib.Document) error {
 		var from func(list []*cib.Resource) []*cib.Resource
@@ -331,60 +249,4 @@ func (o *resourceOptions) restart(c *cluster, r *model.Resource) error {
 	defer end()
 	_, err := c.orderUntil(ctx, o.request(r, ops.Request{Order: "restart", Node: o.node, Timeout: o.timeout}))
 	return err
-}
-
-// agents lists agents, or shows the metadata of one, as the node's runner finds them.
-func (o *resourceOptions) agents(c *cluster) error {
-	if c.client == nil {
-		return errNeedsCluster
-	}
-	switch o.what {
-	case "metadata":
-		data, err := c.client.Metadata(c.ctx, o.argument)
-		if err != nil {
-			return err
-		}
-		o.printf("%s", data)
-		if o.xml != nil {
-			o.element("metadata", string(data))
-		}
-		return nil
-	case "standards":
-		var found []string
-		for _, class := range []string{"lsb", "ocf", "service", "stonith", "systemd"} {
-			if list, err := c.client.Agents(c.ctx, class); err == nil && len(list) > 0 {
-				found = append(found, class)
-			}
-		}
-		o.list("standards", "standard", found)
-		return nil
-	}
-	class, provider, _ := strings.Cut(o.argument, ":")
-	if o.what != "agents" {
-		class = "ocf"
-	}
-	list, err := c.client.Agents(c.ctx, class)
-	if err != nil {
-		return err
-	}
-	var found []string
-	for _, ref := range list {
-		parts := strings.Split(ref, ":")
-		name := parts[len(parts)-1]
-		switch {
-		case o.what == "agents" && (provider == "" || len(parts) == 3 && parts[1] == provider):
-			found = append(found, name)
-		case o.what == "providers" && len(parts) == 3:
-			found = append(found, parts[1])
-		case o.what == "alternatives" && len(parts) == 3 && name == o.argument:
-			found = append(found, parts[1])
-		}
-	}
-	slices.Sort(found)
-	found = slices.Compact(found)
-	if len(found) == 0 {
-		return coded(exitNoSuch, "No agents found for %s", o.argument)
-	}
-	o.list(o.what, strings.TrimSuffix(o.what, "s"), found)
-	return nil
 }

@@ -3,7 +3,6 @@ package compat
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -32,7 +31,7 @@ func (o *resourceOptions) show(c *cluster, v *model.Cluster, r *model.Resource) 
 	case "locate":
 		o.locate(r)
 	case "constraints":
-		o.constraints(v, r.Top(true))
+		o.constraints(v, o.top(r))
 	case "why":
 		o.why(v, r)
 	}
@@ -40,7 +39,7 @@ func (o *resourceOptions) show(c *cluster, v *model.Cluster, r *model.Resource) 
 }
 
 func (o *resourceOptions) listAll(v *model.Cluster) {
-	s := status.Options{Pending: true, NoNodes: true, NoPlaces: true}
+	s := status.Options{Pending: true, NoNodes: true, NoPlaces: true, OldWords: o.f.release().oldWords}
 	if o.xml != nil {
 		s.Depth = o.xml.Depth()
 		o.xml.Raw(status.XML(v, s))
@@ -77,7 +76,7 @@ func (o *resourceOptions) operations(c *cluster, v *model.Cluster, r *model.Reso
 	for i := range v.Doc.Status.Nodes {
 		st := &v.Doc.Status.Nodes[i]
 		n := v.NodeByName(st.Name)
-		if o.node != "" && st.Name != o.node || n == nil || o.what == "operations" && !n.Online {
+		if o.node != "" && st.Name != o.node || n == nil || o.what == "operations" && (!n.Online || len(n.Running) == 0) {
 			continue
 		}
 		for j := range st.History {
@@ -120,10 +119,14 @@ func (o *resourceOptions) operationLine(v *model.Cluster, x *model.Resource, nod
 	}
 	if o.xml != nil {
 		a := []string{"op", key, "node", node, "call", fmt.Sprint(e.CallID), "rc", fmt.Sprint(e.RC)}
+		a = append(a, "status", operationStatus(e.Status))
+		if x != nil {
+			a = append(a, "rsc", id, "agent", x.Class+":"+x.Provider+":"+x.Type)
+		}
 		if when != "" {
 			a = append(a, "last-rc-change", when, "exec-time", fmt.Sprint(max(e.ExecTime, 0)))
 		}
-		o.xml.Empty("operation", append(a, "status", operationStatus(e.Status))...)
+		o.xml.Empty("operation", a...)
 		return
 	}
 	what := id
@@ -156,11 +159,24 @@ func (o *resourceOptions) query(c *cluster, v *model.Cluster, r *model.Resource)
 	if r.Parent != nil && configured.ID != r.ConfigID {
 		configured = r.Parent.Config
 	}
-	text := string(cibxml.WriteObject(cib.KindResource, cib.Object{Resource: configured}))
+	shown := *configured
+	if o.what == "query" {
+		shown.Template = "" // it is expanded
+	}
+	text := string(cibxml.WriteObject(cib.KindResource, cib.Object{Resource: &shown}))
+	if o.what == "query-raw" || !strings.Contains(text, " template=") && configured.Template == "" {
+		root, err := c.configurationTree()
+		if err != nil {
+			return err
+		}
+		if e, err := parseTree([]byte(text)); err == nil && same(root, e) != nil {
+			text = same(root, e).String() // as it is written
+		}
+	}
 	if o.xml != nil {
 		o.xml.Open("resource_config")
 		o.xml.Raw(status.ResourceXML(v, r, o.xml.Depth()))
-		o.xml.Raw("    <xml><![CDATA[" + strings.ReplaceAll(text, "]]>", "]]]]><![CDATA[>") + "]]></xml>\n")
+		o.cdata("xml", text)
 		o.xml.Close("resource_config")
 		return nil
 	}
@@ -178,6 +194,11 @@ func (o *resourceOptions) get(c *cluster, v *model.Cluster, r *model.Resource) e
 	var value string
 	var ok bool
 	switch {
+	case o.ownElement:
+		if r.Config != nil && elementField(r.Config, o.argument) != nil {
+			value = *elementField(r.Config, o.argument)
+			ok = value != ""
+		}
 	case o.meta:
 		if value, ok = metaValue(r, o.argument); !ok && r.Kind == cib.Clone && len(r.Children) > 0 {
 			value, ok = metaValue(r.Children[0], o.argument)
@@ -262,120 +283,4 @@ func (o *resourceOptions) locate(r *model.Resource) {
 			o.printf("resource %s is running on: %s%s\n", o.id, x.node, x.role)
 		}
 	}
-}
-
-// constraints shows the locations of r, and colocations with the locations of the others.
-func (o *resourceOptions) constraints(v *model.Cluster, r *model.Resource) {
-	o.locations(v, r, 0)
-	seen := map[*model.Resource]bool{r: true}
-	for _, dependent := range []bool{true, false} {
-		o.colocated(v, r, dependent, 0, seen)
-	}
-}
-
-// colocated lists the resources that r is placed with (dependent), or that are placed with r.
-func (o *resourceOptions) colocated(v *model.Cluster, r *model.Resource, dependent bool, depth int, seen map[*model.Resource]bool) {
-	began := false
-	for _, k := range v.Colocations {
-		from, to := k.Dependent, k.Primary
-		if !dependent {
-			from, to = to, from
-		}
-		if from != r || to == nil || !k.Explicit {
-			continue
-		}
-		if !began {
-			began = true
-			title := "Resources colocated with " + r.ID
-			if dependent {
-				title = "Resources " + r.ID + " is colocated with"
-			}
-			o.item(depth, title+":")
-		}
-		o.item(depth+1, fmt.Sprintf("%s (score=%s, id=%s)", to.ID, cib.Score(k.Score), k.ID))
-		if dependent {
-			o.locations(v, to, depth+2)
-		}
-		if o.recursive && !seen[to] {
-			seen[to] = true
-			o.colocated(v, to, dependent, depth+2, seen)
-		}
-	}
-}
-
-func (o *resourceOptions) item(depth int, text string) {
-	if depth > 0 {
-		text = strings.Repeat("  ", depth) + "* " + text
-	}
-	o.printf("%s\n", text)
-}
-
-func (o *resourceOptions) locations(v *model.Cluster, r *model.Resource, depth int) {
-	var list []string
-	for _, l := range v.Locations {
-		if l.Resource != r || l.Health {
-			continue
-		}
-		for _, n := range l.Nodes {
-			list = append(list, fmt.Sprintf("Node %s (score=%s, id=%s, rsc=%s)", n.Node.Name, cib.Score(n.Score), l.ID, r.ID))
-		}
-	}
-	if len(list) == 0 {
-		return
-	}
-	slices.Sort(list)
-	o.item(depth, "Locations:")
-	for _, text := range list {
-		o.item(depth+1, text)
-	}
-}
-
-// why says of each resource whether it runs, and what in the configuration keeps it from it.
-func (o *resourceOptions) why(v *model.Cluster, r *model.Resource) {
-	list := v.Resources
-	var node *model.Node
-	if o.node != "" {
-		node = v.NodeByName(o.node)
-	}
-	if r == nil && node != nil {
-		list = node.Running
-	} else if r != nil {
-		list = []*model.Resource{r}
-	}
-	for _, x := range list {
-		running := false
-		eachPrimitive(x, func(p *model.Resource) {
-			running = running || len(p.Active) > 0 && (node == nil || slices.Contains(p.Active, node))
-		})
-		word, place := "not running", ""
-		if running {
-			word = "running"
-		}
-		if node != nil {
-			place = " on host " + node.Name
-		}
-		o.printf("Resource %s is %s%s\n", x.ID, word, place)
-		for _, text := range keptFrom(x) {
-			o.printf("%s\n", text)
-		}
-	}
-}
-
-// keptFrom are the settings that keep a resource from its full role.
-func keptFrom(x *model.Resource) (list []string) {
-	switch model.ParseRole(x.TargetRole) {
-	case model.RoleStopped:
-		list = append(list, fmt.Sprintf("Configuration specifies '%s' should remain stopped", x.ID))
-	case model.RoleUnpromoted:
-		if t := x.Top(false); t.Clone != nil && t.Clone.Promotable {
-			list = append(list, fmt.Sprintf("Configuration specifies '%s' should not be promoted", x.ID))
-		}
-	}
-	if x.LockNode != nil {
-		list = append(list, fmt.Sprintf("Resource '%s' is locked to node %s due to shutdown", x.ID, x.LockNode.Name))
-	}
-	if !x.Managed {
-		list = append(list, fmt.Sprintf("Configuration prevents cluster from stopping or starting unmanaged '%s'", x.ID))
-	}
-	return list
 }

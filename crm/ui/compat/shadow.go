@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -19,11 +18,12 @@ import (
 
 // shadowOptions are the options of crm_shadow.
 type shadowOptions struct {
+	output
 	what, name, schema string
-	force, batch, all  bool
+	force, batch       bool
 }
 
-func (o *shadowOptions) table() []option {
+func (o *shadowOptions) commands() []option {
 	query := func(what string) func(string) error { return func(string) error { o.what = what; return nil } }
 	command := func(what string) func(string) error {
 		return func(name string) error { o.what, o.name = what, name; return nil }
@@ -42,7 +42,7 @@ func (o *shadowOptions) table() []option {
 		{short: 's', long: "switch", value: true, arg: "NAME", help: "use another shadow", set: command("switch")},
 		{short: 'f', long: "force", help: "do what replaces or deletes", set: flag(&o.force)},
 		{short: 'b', long: "batch", help: "start no shell", set: flag(&o.batch)},
-		{short: 'a', long: "all", help: "accepted; only the configuration is committed", set: flag(&o.all)},
+		{short: 'a', long: "all", help: "accepted; only the configuration is committed", set: ignored},
 		{short: 'v', long: "validate-with", value: true, arg: "SCHEMA", help: "with --create-empty: the schema that it names", set: text(&o.schema)},
 	}
 }
@@ -51,26 +51,21 @@ func (o *shadowOptions) table() []option {
 func crmShadow(stdio IO, args []string) int {
 	f := &frame{"crm_shadow", "try changes of the configuration in a copy", stdio}
 	var o shadowOptions
-	rest, code, done := f.parse(args, o.table())
-	switch {
-	case done:
-		return code
-	case len(rest) > 0:
-		return f.fail(exitUsage, "unexpected argument %q; see crm_shadow --help", rest[0])
-	case o.what == "":
-		return f.fail(exitUsage, "say what to do: --create, --display, --diff, --commit, --delete; see crm_shadow --help")
-	}
-	if err := o.run(f); err != nil {
-		return f.failed(err)
-	}
-	return exitOK
+	return o.serve(f, args, o.commands(), func(rest []string) error {
+		if o.what == "" {
+			return coded(exitUsage, "say what to do: --create, --display, --diff, --commit, --delete; see crm_shadow --help")
+		}
+		if err := o.noArguments(rest); err != nil {
+			return err
+		}
+		return o.run()
+	})
 }
 
-func (o *shadowOptions) run(f *frame) error {
-	active := os.Getenv("CIB_shadow")
-	name := cmp.Or(o.name, active)
+func (o *shadowOptions) run() error {
+	name := cmp.Or(o.name, os.Getenv("CIB_shadow"))
 	if name == "" {
-		return coded(exitNoSuch, "No active shadow configuration defined")
+		return bare(exitNoSuch, "No active shadow configuration defined")
 	}
 	file, origin, err := editor.ShadowFile(os.Getenv, name)
 	if err != nil {
@@ -79,71 +74,113 @@ func (o *shadowOptions) run(f *frame) error {
 	_, missing := os.Stat(file)
 	switch o.what {
 	case "which":
-		_, err := fmt.Fprintln(f.io.Out, name)
-		return err
+		o.describe(name, "instance", name)
+		return nil
 	case "file":
-		_, err := fmt.Fprintln(f.io.Out, file)
-		return err
+		o.describe(file, "instance", name, "file", file)
+		return nil
 	case "create", "create-empty":
 		if missing == nil && !o.force {
-			return coded(exitCantCreate, "A shadow instance '%s' already exists.\n  To prevent accidental destruction of the cluster, the --force flag is required in order to proceed.", name)
+			return bare(exitCantCreate, "A shadow instance '%s' already exists.\n  To prevent accidental destruction of the cluster, the --force flag is required in order to proceed.", name)
 		}
 		if err := o.copy(file, origin); err != nil {
 			return err
 		}
-		return o.enter(f, name)
+		return o.enter(name)
+	case "delete":
+		return o.delete(file, origin)
 	}
-	if missing != nil {
-		if errors.Is(missing, fs.ErrNotExist) {
-			return coded(exitNoSuch, "Could not access shadow instance '%s': No such file or directory", name)
-		}
+	if errors.Is(missing, fs.ErrNotExist) {
+		return bare(exitNoSuch, "Could not access shadow instance '%s': No such file or directory", name)
+	} else if missing != nil {
 		return missing
-	}
-	if (o.what == "commit" || o.what == "delete") && !o.force {
-		return coded(exitUsage, "The supplied command is considered dangerous.  To prevent accidental destruction of the cluster, the --force flag is required in order to proceed.")
 	}
 	switch o.what {
 	case "display":
 		data, err := os.ReadFile(file)
 		if err == nil {
-			_, err = f.io.Out.Write(data)
+			o.content(name, string(data))
 		}
 		return err
 	case "diff":
-		return o.diff(f, file, origin)
+		return o.diff(name, file, origin)
 	case "edit":
 		program := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR"), "vi")
 		return replaceProcess("/bin/sh", []string{"sh", "-c", program + ` "$1"`, "crm_shadow", file})
 	case "reset":
-		return o.copy(file, origin)
-	case "switch":
-		return o.enter(f, name)
+		if err := o.copy(file, origin); err != nil || !o.batch {
+			return err
+		}
 	case "commit":
-		return o.commit(file, origin)
+		if !o.force {
+			return needsForce(exitUsage)
+		}
+		if err := o.commit(file, origin); err != nil {
+			return err
+		}
+		o.instruct(unsetShadow)
+		return nil
 	}
-	if err := os.Remove(file); err != nil {
-		return err
+	return o.enter(name)
+}
+
+const unsetShadow = "Please remember to unset the CIB_shadow variable by pasting the following into your shell:\n  unset CIB_shadow"
+
+func (o *shadowOptions) delete(file, origin string) error {
+	if !o.force {
+		return needsForce(exitUsage)
 	}
-	if err := os.Remove(origin); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	for _, name := range []string{file, origin} {
+		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
-	_, err = io.WriteString(f.io.Out, "Please remember to unset the CIB_shadow variable by pasting the following into your shell:\n  unset CIB_shadow\n")
-	return err
+	o.instruct(unsetShadow)
+	return nil
+}
+
+// describe prints a line, or in XML the element of a shadow with these attributes.
+func (o *shadowOptions) describe(line string, attributes ...string) {
+	o.printf("%s\n", line)
+	if o.xml != nil {
+		o.xml.Empty("shadow", attributes...)
+	}
+}
+
+// content prints a document.
+func (o *shadowOptions) content(name, text string) {
+	o.printf("%s", text)
+	if o.xml != nil {
+		o.xml.Open("shadow", "instance", name)
+		o.cdata(map[string]string{"display": "content", "diff": "xml-patchset"}[o.what], text)
+		o.xml.Close("shadow")
+	}
+}
+
+// instruct says what the user has to do next.
+func (o *shadowOptions) instruct(text string) {
+	o.printf("%s\n", text)
+	if o.xml != nil {
+		o.cdata("instruction", text)
+	}
 }
 
 // outside runs f as if no shadow were in use: on the cluster, or the file that CIB_file names.
 func outside[T any](f func() (T, error)) (T, error) {
-	if name, had := os.LookupEnv("CIB_shadow"); had {
-		os.Unsetenv("CIB_shadow")
-		defer os.Setenv("CIB_shadow", name)
-	}
+	defer withVariable("CIB_shadow", "")()
 	return f()
 }
 
 // copy writes the document of the cluster, or an empty one, as a shadow and as its origin.
 func (o *shadowOptions) copy(file, origin string) error {
-	data := cibxml.Write(&cib.Document{Head: cib.Head{ValidateWith: cmp.Or(o.schema, "pacemaker-3.9"), HaveQuorum: "1"}}, cibxml.Options{Plain: true, NoDeclaration: true})
-	if o.what != "create-empty" {
+	empty := emptyCIB(o.schema, 0)
+	data := []byte(empty.String())
+	if o.what == "create-empty" {
+		if err := unknownSchema(o.schema); err != nil {
+			return &codeError{exitUsage, err}
+		}
+		o.printf("Created new %s configuration\n", attrOf(empty, "validate-with"))
+	} else {
 		var err error
 		if data, err = outside(liveCIB); err != nil {
 			return err
@@ -159,16 +196,17 @@ func (o *shadowOptions) copy(file, origin string) error {
 }
 
 // enter starts a shell in which the shadow is in use, or says how to use it.
-func (o *shadowOptions) enter(f *frame, name string) error {
-	if o.batch {
-		what := "A new shadow instance was created."
+func (o *shadowOptions) enter(name string) error {
+	o.printf("Setting up shadow instance\n")
+	if o.batch || o.xml != nil {
+		what := "A new shadow instance was created.  To begin using it paste the following into your shell:"
 		if o.what == "switch" {
 			what = "To switch to the named shadow instance, paste the following into your shell:"
 		}
-		_, err := fmt.Fprintf(f.io.Out, "%s  To begin using it paste the following into your shell:\n  CIB_shadow=%s ; export CIB_shadow\n", what, name)
-		return err
+		o.instruct(what + "\n  CIB_shadow=" + name + " ; export CIB_shadow")
+		return nil
 	}
-	fmt.Fprintf(f.io.Out, "Type Ctrl-D to exit the crm_shadow shell\n")
+	o.printf("Type Ctrl-D to exit the crm_shadow shell\n")
 	if err := errors.Join(os.Setenv("CIB_shadow", name), os.Setenv("PS1", "shadow["+name+"] # ")); err != nil {
 		return err
 	}
@@ -185,7 +223,7 @@ func replaceProcess(program string, args []string) error {
 	return fmt.Errorf("start %s: %w", program, syscall.Exec(program, args, os.Environ()))
 }
 
-func (o *shadowOptions) diff(f *frame, file, origin string) error {
+func (o *shadowOptions) diff(name, file, origin string) error {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return err
@@ -209,9 +247,7 @@ func (o *shadowOptions) diff(f *frame, file, origin string) error {
 	if diff == nil {
 		return nil
 	}
-	if _, err := io.WriteString(f.io.Out, diff.String()); err != nil {
-		return err
-	}
+	o.content(name, diff.String())
 	return &codeError{code: exitError} // as diff does
 }
 
@@ -239,11 +275,8 @@ func (o *shadowOptions) commit(file, origin string) error {
 		if err != nil {
 			return err
 		}
-		keepMembers(&doc.Config, &out.Config)
+		c.keepOwn(&doc.Config, &out.Config)
 		doc.Config = out.Config
-		if c.client != nil {
-			dropOwn(doc.Config.Properties)
-		}
 		return nil
 	}); err != nil {
 		return err

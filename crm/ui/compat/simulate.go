@@ -9,18 +9,20 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/base/version"
+	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/rule/iso8601"
 	"github.com/quorate/quorate/crm/simulate"
 	"github.com/quorate/quorate/crm/status"
+	"github.com/quorate/quorate/crm/transition"
 )
 
 // simulateOptions are the options of crm_simulate (docs/policy/simulation.md 1).
@@ -46,7 +48,6 @@ func (o *simulateOptions) table() []option {
 			return nil
 		}
 	}
-	ignored := func(string) error { return nil }
 	return []option{
 		{short: 'h', long: "help", help: "show this text", set: flag(&o.help)},
 		{short: '?', help: "the same", set: flag(&o.help)},
@@ -93,10 +94,8 @@ func (o *simulateOptions) table() []option {
 // Simulate is crm_simulate: what would the cluster do.
 func Simulate(stdio IO, args []string) int {
 	var o simulateOptions
-	fail := func(code int, format string, a ...any) int {
-		fmt.Fprintf(stdio.Err, "crm_simulate: "+format+"\n", a...)
-		return code
-	}
+	f := &frame{name: "crm_simulate", io: stdio}
+	fail := f.fail
 	rest, err := parse(args, o.table())
 	switch {
 	case err != nil:
@@ -108,28 +107,27 @@ func Simulate(stdio IO, args []string) int {
 				"\nExample: what happens when node alpha is lost, starting from the running cluster?\n  crm_simulate -L -S -f alpha\n")
 		return exitOK
 	case o.version:
-		fmt.Fprintln(stdio.Out, "Quorate", version.Version)
-		return exitOK
+		return f.showVersion()
 	case len(rest) > 0:
 		return fail(exitUsage, "unexpected argument %q; see crm_simulate --help", rest[0])
 	case o.outputAs != "" && o.outputAs != "text" && o.outputAs != "xml" && o.outputAs != "none":
 		return fail(exitNoSuch, "unknown output format %q: text, xml or none", o.outputAs)
 	}
 	if o.outputTo != "" && o.outputTo != "-" {
-		f, err := os.Create(o.outputTo)
+		file, err := os.Create(o.outputTo)
 		if err != nil {
 			return fail(exitNoSuch, "%v", err)
 		}
-		defer f.Close()
-		stdio.Out = f
+		defer file.Close()
+		stdio.Out = file
 	}
 	// A large cluster has many thousand lines. What goes to the other stream keeps its place between them.
 	out := bufio.NewWriterSize(stdio.Out, 64<<10)
 	defer out.Flush()
 	stdio.Out, stdio.Err = out, flushFirst{out, stdio.Err}
-	s := &simulation{o: &o}
+	s := &simulation{o: &o, as: f.release()}
 	if o.outputAs == "xml" {
-		s.report = newXMLReport(stdio.Out, append([]string{"crm_simulate"}, args...))
+		s.report = newXMLReport(stdio.Out, s.as, append([]string{"crm_simulate"}, args...))
 	} else {
 		s.report = &textReport{w: stdio.Out, err: stdio.Err, quiet: o.quiet || o.outputAs == "none", none: o.outputAs == "none"}
 	}
@@ -174,7 +172,12 @@ type simulateReport interface {
 type simulation struct {
 	o      *simulateOptions
 	report simulateReport
+	as     release
 	date   time.Time // of -t
+
+	// For --in-place: the document as it was read, and how many results have been recorded in it since.
+	original *cib.Document
+	results  int
 }
 
 // maxDocument bounds a document that is read, in bytes.
@@ -206,6 +209,7 @@ func (s *simulation) load(in io.Reader) (*cib.Document, error) {
 	if err := schemaError(doc); err != nil {
 		return nil, coded(exitConfig, "%s: %w", s.inputName(), err)
 	}
+	s.original = doc
 	return doc, nil
 }
 
@@ -263,7 +267,7 @@ func (s *simulation) input(doc *cib.Document, now time.Time) policy.Input {
 }
 
 func (s *simulation) display(current bool) status.Options {
-	return status.Options{Pending: current, Attributes: s.o.attrs, FailCounts: s.o.failcounts, Failures: s.o.failcounts}
+	return status.Options{Pending: current, Attributes: s.o.attrs, FailCounts: s.o.failcounts, Failures: s.o.failcounts, OldWords: s.as.oldWords}
 }
 
 func (s *simulation) run(doc *cib.Document) error {
@@ -363,6 +367,11 @@ func (s *simulation) execute(doc *cib.Document, d *policy.Decision, now time.Tim
 	}
 	x := simulate.Execute(doc, d, specs, time.Now())
 	s.report.transition(x.Events)
+	for i := range x.Events {
+		if a := x.Events[i].Action; a != nil && a.Kind != transition.PseudoEvent && !x.Events[i].Plain {
+			s.results++
+		}
+	}
 	if x.Terminated {
 		s.report.problem("Transition failed: terminated")
 		s.report.problem("An invalid transition was produced")
@@ -390,15 +399,43 @@ func (s *simulation) execute(doc *cib.Document, d *policy.Decision, now time.Tim
 	return nil
 }
 
+// saveOutput writes the resulting document where it is wanted. With --in-place that is the file which was read, also one
+// that CIB_file or CIB_shadow names; a running cluster is never changed.
 func (s *simulation) saveOutput(doc *cib.Document) error {
-	name := s.o.saveOutput
-	if name == "" && s.o.inPlace {
-		name = s.o.file
+	if s.o.saveOutput != "" {
+		return save(s.o.saveOutput, doc)
+	}
+	if !s.o.inPlace {
+		return nil
+	}
+	name := s.o.file
+	if s.o.live {
+		name, _ = workFile() // the document was read from there
 	}
 	if name == "" {
 		return nil
 	}
-	return save(name, doc)
+	if st, err := os.Stat(name); err == nil && st.Size() > xmltree.MaxSize {
+		return save(name, doc)
+	}
+	return (&editor.File{Path: name}).Rewrite(func(text []byte) ([]byte, error) {
+		root, err := parseTree(text)
+		if err != nil {
+			return nil, err
+		}
+		result := *doc
+		result.Head.Epoch, result.Head.NumUpdates = s.original.Head.Epoch, s.original.Head.NumUpdates
+		if err := graft(root, s.original, &result); err != nil {
+			return nil, err
+		}
+		// A new node is a change of the configuration, and two of the status.
+		if added := len(doc.Config.Nodes) - len(s.original.Config.Nodes); added > 0 {
+			raise(root, "epoch", added)
+			root.Set("num_updates", "2")
+		}
+		raise(root, "num_updates", s.results)
+		return []byte(root.String()), nil
+	})
 }
 
 func save(name string, doc *cib.Document) error {
@@ -451,40 +488,4 @@ func decideFile(name string) error {
 	}
 	_, err = policy.Decide(policy.Input{Document: doc, Now: now, Quorate: cib.IsTrue(doc.Head.HaveQuorum)})
 	return err
-}
-
-// schemaError says why Pacemaker's schema would refuse the document outright: a schema that there is not, or an
-// object without the id that everything else goes by.
-func schemaError(doc *cib.Document) error {
-	if v := doc.Head.ValidateWith; v != "" && v != "none" && !knownSchema(v) {
-		return fmt.Errorf("validate-with=%q is no schema that is known here: pacemaker-1.0 to pacemaker-4.0", v)
-	}
-	for _, n := range doc.Config.Nodes {
-		if n.ID == "" || n.Name == "" {
-			return fmt.Errorf("a node in the configuration lacks its id or its name (id=%q uname=%q)", n.ID, n.Name)
-		}
-	}
-	var err error
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		switch {
-		case err != nil:
-		case r.ID == "":
-			err = fmt.Errorf("a %s has no id", r.Kind)
-		case (r.Kind == cib.Primitive && r.Template == "" || r.Kind == cib.Template) && (r.Class == "" || r.Type == ""):
-			err = fmt.Errorf("the %s %s has no class or no type", r.Kind, r.ID)
-		}
-	})
-	return err
-}
-
-// knownSchema reports whether a name is that of a schema that Pacemaker ever had.
-func knownSchema(name string) bool {
-	if name == "pacemaker-next" || name == "transitional-0.6" || name == "pacemaker-0.7" {
-		return true
-	}
-	rest, ok := strings.CutPrefix(name, "pacemaker-")
-	major, minor, ok2 := strings.Cut(rest, ".")
-	a, err := strconv.Atoi(major)
-	b, err2 := strconv.Atoi(minor)
-	return ok && ok2 && err == nil && err2 == nil && a >= 0 && a <= 4 && b >= 0 && b <= 20
 }

@@ -17,13 +17,14 @@ import (
 // xmlReport collects a simulation as XML, in the shape of Pacemaker's API schema (status.APIVersion).
 type xmlReport struct {
 	out      io.Writer
+	as       release
 	w        *status.XMLWriter
 	problems []string
 	timed    bool
 }
 
-func newXMLReport(out io.Writer, args []string) *xmlReport {
-	return &xmlReport{out: out, w: status.Result(args...)}
+func newXMLReport(out io.Writer, as release, args []string) *xmlReport {
+	return &xmlReport{out: out, as: as, w: status.Result(args...)}
 }
 
 func (x *xmlReport) note(string) {} // the XML form does not say it
@@ -237,7 +238,7 @@ func (x *xmlReport) end(err error) int {
 	}
 	code := exitCode(err)
 	status.EndResult(x.w, code, exitText(code), problems...)
-	if _, werr := io.WriteString(x.out, x.w.String()); werr != nil && code == exitOK {
+	if _, werr := io.WriteString(x.out, x.as.xml(x.w.String())); werr != nil && code == exitOK {
 		return exitIOErr
 	}
 	return code

@@ -19,7 +19,9 @@ type stonithOptions struct {
 	output
 	what, argument, agent string
 	timeout, tolerance    time.Duration
-	quiet, verbose        bool
+	quiet, cleanup bool
+	index string
+	levelDevices []string
 	params                []cib.NVPair
 }
 
@@ -40,7 +42,6 @@ func stonithAdmin(stdio IO, args []string) int {
 			return err
 		}
 	}
-	ignore := func(string) error { return nil }
 	rest, code, done := f.parse(args, append([]option{
 		{short: 'B', long: "reboot", value: true, arg: "NODE", help: "have the cluster reboot a node, and wait for it", set: do("reboot")},
 		{short: 'F', long: "fence", value: true, arg: "NODE", help: "the same, but switch it off", set: do("off")},
@@ -52,8 +53,8 @@ func stonithAdmin(stdio IO, args []string) int {
 		{short: 's', long: "list-targets", value: true, arg: "DEVICE", help: "nodes that a device can fence, as configured", set: do("targets")},
 		{short: 'M', long: "metadata", help: "metadata of the agent that -a names", set: do("metadata")},
 		{short: 'Q', long: "query", value: true, arg: "DEVICE", help: "whether a device is active", set: do("query")},
-		{short: 'H', long: "history", value: true, arg: "NODE", help: "what was fenced; * is all nodes", set: do("history")},
-		{long: "last", value: true, arg: "NODE", help: "when a node was fenced last", set: do("last")},
+		{short: 'H', long: "history", value: true, arg: "NODE", help: "what was fenced; * is all nodes; with --verbose all that is recorded", set: do("history")},
+		{short: 'h', long: "last", value: true, arg: "NODE", help: "when a node was fenced last", set: do("last")},
 		{short: 'R', long: "register", value: true, arg: "DEVICE", help: "configure a fence device with the agent of -a and the parameters of -o", set: do("register")},
 		{short: 'D', long: "deregister", value: true, arg: "DEVICE", help: "delete a fence device from the configuration", set: do("deregister")},
 		{short: 'o', long: "option", value: true, arg: "NAME=VALUE", help: "a parameter of the device (with -R)", set: func(s string) error {
@@ -78,11 +79,18 @@ func stonithAdmin(stdio IO, args []string) int {
 		{short: 'a', long: "agent", value: true, arg: "AGENT", help: "the agent", set: text(&o.agent)},
 		{short: 't', long: "timeout", value: true, arg: "TIME", help: "how long to wait; default 120 seconds", set: seconds(&o.timeout)},
 		{long: "tolerance", value: true, arg: "TIME", help: "do nothing when the node was fenced less than this ago", set: seconds(&o.tolerance)},
-		{short: 'T', long: "tag", value: true, arg: "TAG", help: "accepted", set: ignore},
-		{short: 'y', long: "delay", value: true, arg: "TIME", help: "accepted; delays are the devices'", set: ignore},
-		{short: 'b', long: "broadcast", help: "accepted; the history is the cluster's", set: ignore},
+		{short: 'T', long: "tag", value: true, arg: "TAG", help: "accepted", set: ignored},
+		{short: 'y', long: "delay", value: true, arg: "TIME", help: "accepted; delays are the devices'", set: ignored},
+		{short: 'b', long: "broadcast", help: "accepted; the history is the cluster's", set: ignored},
 		{short: 'q', long: "quiet", help: "less words", set: flag(&o.quiet)},
-		{short: 'V', long: "verbose", help: "with --history: all that is recorded", set: flag(&o.verbose)},
+		{short: 'K', long: "validate", help: "have the agent of -a check the parameters of -o", set: do("validate")},
+		{short: 'r', long: "register-level", value: true, arg: "TARGET", set: do("register-level"),
+			help: "configure the fencing level of -i with the devices of -v, for a NODE, @PATTERN or NAME=VALUE"},
+		{short: 'd', long: "deregister-level", value: true, arg: "TARGET", help: "delete the fencing level of -i from the configuration", set: do("deregister-level")},
+		{short: 'v', long: "device", value: true, arg: "DEVICE", help: "a device of the level; may be given again", set: list(&o.levelDevices)},
+		{short: 'i', long: "index", value: true, arg: "1-9", help: "the level", set: text(&o.index)},
+		{short: 'n', long: "as-node-id", help: "accepted; a node is found by its name or its id", set: ignored},
+		{short: 'c', long: "cleanup", help: "not served: the history of fencing is part of the cluster's record", set: flag(&o.cleanup)},
 	}, o.table()...))
 	switch {
 	case done:
@@ -91,7 +99,7 @@ func stonithAdmin(stdio IO, args []string) int {
 		return f.fail(exitUsage, "unexpected argument %q; see stonith_admin --help", rest[0])
 	case o.what == "":
 		return f.fail(exitUsage, "say what to do; see stonith_admin --help")
-	case (o.what == "metadata" || o.what == "register") && o.agent == "":
+	case (o.what == "metadata" || o.what == "register" || o.what == "validate") && o.agent == "":
 		return f.fail(exitUsage, "name the agent with --agent AGENT")
 	}
 	if err := o.begin(f, args); err != nil {
@@ -101,6 +109,16 @@ func stonithAdmin(stdio IO, args []string) int {
 }
 
 func (o *stonithOptions) run() error {
+	switch {
+	case o.cleanup:
+		return coded(exitUnimplemented, "--cleanup is not served: the history of fencing is part of the cluster's record, and its oldest entries go by themselves")
+	case o.what == "metadata":
+		return o.showMetadata("stonith:" + o.agent)
+	case o.what == "installed":
+		return o.installed()
+	case o.what == "validate":
+		return o.validate()
+	}
 	look := openView
 	if o.what == "reboot" || o.what == "off" || o.what == "unfence" || o.what == "confirm" {
 		look = open // who acts needs the newest state
@@ -123,8 +141,8 @@ func (o *stonithOptions) run() error {
 		return c.propose(&command.Entry{Kind: command.KindConfirmDown, ConfirmDown: &command.ConfirmDown{Node: n.Name}})
 	case "history":
 		return o.history(c)
-	case "installed", "metadata":
-		return o.agents(c)
+	case "register-level", "deregister-level":
+		return o.changeLevel(c)
 	case "last":
 		return o.last(c)
 	case "register", "deregister":
@@ -183,31 +201,6 @@ func (o *stonithOptions) register(c *cluster) error {
 	})
 }
 
-func (o *stonithOptions) agents(c *cluster) error {
-	if c.client == nil {
-		return errNeedsCluster
-	}
-	if o.what == "metadata" {
-		data, err := c.client.Metadata(c.ctx, "stonith:"+o.agent)
-		if err != nil {
-			return err
-		}
-		o.printf("%s", data)
-		if o.xml != nil {
-			o.element("metadata", string(data))
-		}
-		return nil
-	}
-	list, err := c.client.Agents(c.ctx, "stonith")
-	if err != nil {
-		return err
-	}
-	for i := range list {
-		list[i] = strings.TrimPrefix(list[i], "stonith:")
-	}
-	o.list("Installed fence devices", "device", list)
-	return nil
-}
 
 // fenceTargets are the nodes that a device can fence as its parameters say; all says that they do not say it.
 func fenceTargets(r *cib.Resource) (names []string, all bool) {
@@ -294,7 +287,7 @@ func (o *stonithOptions) history(c *cluster) error {
 	seen := make(map[string]bool)
 	for _, e := range c.fencings() {
 		key := e.Target + "/" + e.Action + "/" + e.State.String()
-		if o.argument != "*" && !strings.EqualFold(e.Target, o.argument) || !o.verbose && seen[key] {
+		if o.argument != "*" && !strings.EqualFold(e.Target, o.argument) || !o.f.io.verbose && seen[key] {
 			continue
 		}
 		seen[key] = true

@@ -1,6 +1,8 @@
 package compat
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -8,12 +10,13 @@ import (
 
 	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 )
 
 // ticketOptions are the options of crm_ticket.
 type ticketOptions struct {
+	output
+	file                          string
 	what, id, attribute, fallback string
 	force, dflt                   bool
 	// changes are the attributes to write, in order. name and value are the halves of a pair of -S and -v that lacks the other.
@@ -47,12 +50,11 @@ func (o *ticketOptions) half(part **string) func(string) error {
 
 // crmTicket is crm_ticket: tickets of clusters at several sites.
 func crmTicket(stdio IO, args []string) int {
-	f := &frame{"crm_ticket", "show and change tickets", stdio}
 	var o ticketOptions
 	do := func(name string) func(string) error {
 		return func(s string) error { o.what, o.attribute = name, s; return nil }
 	}
-	rest, code, done := f.parse(args, []option{
+	return o.serve(&frame{"crm_ticket", "show and change tickets", stdio}, args, []option{
 		{short: 'l', long: "info", help: "show tickets", set: do("info")},
 		{short: 'L', long: "details", help: "show tickets with their attributes", set: do("details")},
 		{short: 'w', long: "raw", help: "ids of tickets", set: do("raw")},
@@ -70,96 +72,45 @@ func crmTicket(stdio IO, args []string) int {
 		{short: 'd', long: "default", value: true, arg: "VALUE", help: "what -G shows without a value", set: func(s string) error { o.fallback, o.dflt = s, true; return nil }},
 		{short: 't', long: "ticket", value: true, arg: "ID", help: "the ticket", set: text(&o.id)},
 		{short: 'f', long: "force", help: "do what may stop resources", set: flag(&o.force)},
-		{short: 'Q', long: "quiet", help: "accepted", set: func(string) error { return nil }},
-	})
-	reading := slices.Contains([]string{"", "info", "details", "raw", "xml"}, o.what)
-	switch {
-	case done:
-		return code
-	case len(rest) > 0:
-		return f.fail(exitUsage, "unexpected argument %q; see crm_ticket --help", rest[0])
-	case o.id == "" && !reading:
-		return f.fail(exitUsage, "Must supply ticket ID with -t")
-	case o.name != nil:
-		return f.fail(exitUsage, "Must supply attribute value with -v")
-	case o.what != "set" && len(o.changes) > 0:
-		return f.fail(exitUsage, "a ticket cannot be changed and shown or cleaned up in one call")
-	}
-	if err := o.run(f, reading); err != nil {
-		return f.failed(err)
-	}
-	return exitOK
+		{short: 'x', long: "xml-file", value: true, arg: "FILE", help: "work on this file, as with CIB_file", set: text(&o.file)},
+		{short: 'n', long: "set-name", value: true, arg: "ID", help: "accepted; attributes of tickets are in no set", set: ignored},
+		{short: 'i', long: "nvpair", value: true, arg: "ID", help: "accepted; attributes of tickets have no id", set: ignored},
+		{short: 'Q', long: "quiet", help: "accepted", set: ignored},
+	}, o.run)
 }
 
-func (o *ticketOptions) run(f *frame, reading bool) error {
+func (o *ticketOptions) run(rest []string) error {
+	if err := o.noArguments(rest); err != nil {
+		return err
+	}
+	switch {
+	case o.name != nil:
+		return coded(exitUsage, "Must supply value with -v for -S %s", *o.name)
+	case o.what != "set" && len(o.changes) > 0:
+		return coded(exitUsage, "a ticket cannot be changed and shown or cleaned up in one call")
+	case o.id == "" && (o.what == "get" || o.what == "set" || o.what == "cleanup"):
+		return coded(exitUsage, "Must supply ticket ID with -t")
+	}
+	if o.file != "" {
+		defer withFile(o.file)()
+	}
 	c, end, err := open()
 	if err != nil {
 		return err
 	}
 	defer end()
-	at := slices.IndexFunc(c.doc.Status.Tickets, func(t cib.TicketState) bool { return t.ID == o.id })
-	if reading {
-		tickets := c.doc.Status.Tickets
-		if o.id != "" {
-			if at < 0 {
-				return coded(exitNoSuch, "No such ticket '%s'", o.id)
-			}
-			tickets = tickets[at : at+1]
-		}
-		o.show(f, c, tickets)
-		return nil
-	}
-	if o.what == "cleanup" && at < 0 {
-		return coded(exitNoSuch, "No such ticket '%s'", o.id)
-	}
-	t, _ := ops.FindTicket(c.doc, o.id) // one that is not known yet has no attributes
 	switch o.what {
 	case "constraints":
-		found := false
-		for i := range c.doc.Config.Constraints {
-			if k := &c.doc.Config.Constraints[i]; k.Ticket == o.id {
-				fmt.Fprintf(f.io.Out, "%s", cibxml.WriteObject(cib.KindConstraint, cib.Object{Constraint: k}))
-				found = true
-			}
-		}
-		if !found {
-			return coded(exitNoSuch, "Could not show ticket constraints: no constraint names ticket %s", o.id)
-		}
-		return nil
+		return o.constraints(c)
 	case "get":
-		value := t.Get(o.attribute)
-		switch {
-		case value == "" && o.dflt:
-			value = o.fallback
-		case value == "":
-			return coded(exitNoSuch, "ticket %s: %w", o.id, errNotSet)
-		}
-		fmt.Fprintln(f.io.Out, value)
-		return nil
+		return o.get(c)
 	}
-	r, err := o.request(&t)
-	if err != nil {
-		return err
+	if o.what != "set" && o.what != "cleanup" {
+		return o.show(c)
 	}
-	if c.client != nil {
-		_, err = c.order(*r)
-	} else if t, _, err = ops.ChangedTicket(c.doc, r); err == nil {
-		err = c.editStatus(func(_ *cib.Document, ed *cib.Editor) error {
-			list := slices.Clone(ed.Document().Status.Tickets)
-			switch {
-			case o.what == "cleanup":
-				list = slices.Delete(list, at, at+1)
-			case at >= 0:
-				list[at] = t
-			default:
-				list = append(list, t)
-			}
-			ed.Document().Status.Tickets = list
-			return nil
-		})
-	}
-	if err == nil && o.what == "cleanup" {
-		fmt.Fprintf(f.io.Out, "Cleaned up %s\n", o.id)
+	err = o.write(c)
+	if denied := new(deniedError); errors.As(err, &denied) {
+		return &stockError{code: exitNoPermission, text: "Could not modify ticket: Permission denied", cause: err}
 	}
 	return err
 }
@@ -185,6 +136,92 @@ func (o *ticketOptions) request(t *cib.TicketState) (*ops.Request, error) {
 	return r, nil
 }
 
+func (o *ticketOptions) write(c *cluster) error {
+	t, unknown := ops.FindTicket(c.doc, o.id)
+	if o.what == "cleanup" && unknown != nil {
+		return coded(exitNoSuch, "No such ticket '%s'", o.id)
+	}
+	r, err := o.request(&t)
+	switch {
+	case err != nil:
+	case c.client == nil:
+		err = c.editFile(func(doc *cib.Document) error { return changeTicket(doc, r) })
+	default:
+		_, err = c.order(*r)
+	}
+	if err == nil && o.what == "cleanup" {
+		o.printf("Cleaned up %s\n", o.id)
+	}
+	return err
+}
+
+// changeTicket carries an order out in a document.
+func changeTicket(doc *cib.Document, r *ops.Request) error {
+	t, _, err := ops.ChangedTicket(doc, r)
+	switch at := slices.IndexFunc(doc.Status.Tickets, func(x cib.TicketState) bool { return x.ID == t.ID }); {
+	case err != nil:
+		return err
+	case r.Order == "delete":
+		doc.Status.Tickets = slices.Delete(doc.Status.Tickets, at, at+1)
+	case at >= 0:
+		doc.Status.Tickets[at] = t
+	default:
+		doc.Status.Tickets = append(doc.Status.Tickets, t)
+	}
+	return nil
+}
+
+func (o *ticketOptions) get(c *cluster) error {
+	t, _ := ops.FindTicket(c.doc, o.id) // one that is not known yet has no attributes
+	attributes, value := ticketAttributes(&t), o.fallback
+	if at := slices.IndexFunc(attributes, func(a cib.Attr) bool { return a.Name == o.attribute }); at >= 0 {
+		value = attributes[at].Value
+	} else if !o.dflt {
+		return coded(exitNoSuch, "ticket %s has no attribute %s", o.id, o.attribute)
+	}
+	o.printf("%s\n", value)
+	if o.xml != nil {
+		o.xml.Open("tickets")
+		o.xml.Open("ticket", "id", o.id)
+		o.xml.Empty("attribute", "name", o.attribute, "value", value)
+		o.xml.Close("ticket")
+		o.xml.Close("tickets")
+	}
+	return nil
+}
+
+func (o *ticketOptions) constraints(c *cluster) error {
+	root, err := c.configurationTree()
+	if err != nil {
+		return err
+	}
+	found := xmltree.New("xpath-query")
+	root.Each(func(e *xmltree.Element) bool {
+		if e.Name == "rsc_ticket" && (o.id == "" || attrOf(e, "ticket") == o.id) {
+			found.Add(e.Copy())
+		}
+		return true
+	})
+	switch {
+	case len(found.Children) == 0:
+		return coded(exitNoSuch, "Could not show ticket constraints: No such device or address")
+	case o.xml != nil:
+		o.xml.Open("tickets")
+		for _, k := range found.Children {
+			o.xml.Open("ticket", "id", attrOf(k, "ticket"))
+			o.xml.Open("constraints")
+			o.tree(k)
+			o.xml.Close("constraints")
+			o.xml.Close("ticket")
+		}
+		o.xml.Close("tickets")
+	case len(found.Children) == 1:
+		found = found.Children[0]
+	}
+	o.printf("Constraints XML:\n\n%s", found)
+	return nil
+}
+
 func ticketAttributes(t *cib.TicketState) (list []cib.Attr) {
 	for _, a := range append([]cib.Attr{{Name: "granted", Value: t.Granted}, {Name: "standby", Value: t.Standby}, {Name: "last-granted", Value: t.LastGranted}}, t.Extra...) {
 		if a.Value != "" {
@@ -194,10 +231,28 @@ func ticketAttributes(t *cib.TicketState) (list []cib.Attr) {
 	return list
 }
 
-func (o *ticketOptions) show(f *frame, c *cluster, tickets []cib.TicketState) {
-	if o.what == "xml" {
-		fmt.Fprintf(f.io.Out, "State XML:\n\n")
-		root := &xmltree.Element{Name: "tickets"}
+// show lists the tickets that have a state or, except as XML, are named by a constraint.
+func (o *ticketOptions) show(c *cluster) error {
+	tickets := slices.Clone(c.doc.Status.Tickets)
+	for i := range c.doc.Config.Constraints {
+		id := c.doc.Config.Constraints[i].Ticket
+		if id != "" && o.what != "xml" && !slices.ContainsFunc(tickets, func(t cib.TicketState) bool { return t.ID == id }) {
+			tickets = append(tickets, cib.TicketState{ID: id})
+		}
+	}
+	tickets = slices.DeleteFunc(tickets, func(t cib.TicketState) bool { return o.id != "" && t.ID != o.id })
+	if o.id != "" && len(tickets) == 0 {
+		return coded(exitNoSuch, "No such ticket '%s'", o.id)
+	}
+	switch {
+	case o.xml != nil:
+		o.xml.Open("tickets")
+		for i := range tickets {
+			o.xml.Empty("ticket", ticketXML(&tickets[i])...)
+		}
+		o.xml.Close("tickets")
+	case o.what == "xml":
+		root := xmltree.New("tickets")
 		for i := range tickets {
 			e := xmltree.New("ticket_state", "id", tickets[i].ID)
 			for _, a := range ticketAttributes(&tickets[i]) {
@@ -205,44 +260,67 @@ func (o *ticketOptions) show(f *frame, c *cluster, tickets []cib.TicketState) {
 			}
 			root.Add(e)
 		}
-		if o.id != "" { // booth looks at the root element
+		if o.id != "" {
 			root = root.Children[0]
 		}
-		fmt.Fprint(f.io.Out, root)
-		return
+		o.printf("State XML:\n\n%s", root)
+	default:
+		for i := range tickets {
+			o.printf("%s\n", o.line(&tickets[i]))
+		}
 	}
-	for i := range tickets {
-		t := &tickets[i]
-		if o.what == "raw" {
-			fmt.Fprintln(f.io.Out, t.ID)
-			continue
-		}
-		word := "revoked"
-		if cib.IsTrue(t.Granted) {
-			word = "granted"
-		}
-		granted := ""
-		if n, err := strconv.ParseInt(t.LastGranted, 10, 64); err == nil {
-			granted = fmt.Sprintf("last-granted='%s'", localTime(n))
-		}
-		mark := ""
-		if cib.IsTrue(t.Standby) {
-			mark = "[standby]"
-		}
-		line := fmt.Sprintf("%s\t%s %-10s", t.ID, word, mark)
-		if o.what == "details" {
-			var parts []string
-			for _, a := range ticketAttributes(t) {
-				if a.Name == "last-granted" {
-					parts = append(parts, granted)
-				} else {
-					parts = append(parts, a.Name+"="+a.Value)
-				}
-			}
-			line += "(" + strings.Join(parts, ", ") + ")"
-		} else {
-			line += granted
-		}
-		fmt.Fprintln(f.io.Out, strings.TrimRight(line, " "))
+	return nil
+}
+
+func ticketStatus(t *cib.TicketState) string {
+	if cib.IsTrue(t.Granted) {
+		return "granted"
 	}
+	return "revoked"
+}
+
+// ticketTime returns seconds since 1970 as a date; "" = they are none.
+func ticketTime(seconds string) string {
+	n, err := strconv.ParseInt(seconds, 10, 64)
+	if err != nil {
+		return ""
+	}
+	return localTime(n)
+}
+
+func ticketXML(t *cib.TicketState) []string {
+	a := []string{"id", t.ID, "status", ticketStatus(t), "standby", strconv.FormatBool(cib.IsTrue(t.Standby))}
+	if when := ticketTime(t.LastGranted); when != "" {
+		a = append(a, "last-granted", when)
+	}
+	for _, x := range t.Extra {
+		if x.Name != "status" {
+			a = append(a, x.Name, x.Value)
+		}
+	}
+	return a
+}
+
+func (o *ticketOptions) line(t *cib.TicketState) string {
+	if o.what == "raw" {
+		return t.ID
+	}
+	mark := ""
+	if cib.IsTrue(t.Standby) {
+		mark = "[standby]"
+	}
+	var parts []string
+	for _, a := range ticketAttributes(t) {
+		if a.Name == "last-granted" || a.Name == "expires" {
+			a.Value = "'" + cmp.Or(ticketTime(a.Value), a.Value) + "'"
+		}
+		if o.what == "details" || a.Name == "last-granted" {
+			parts = append(parts, a.Name+"="+a.Value)
+		}
+	}
+	more := strings.Join(parts, ", ")
+	if o.what == "details" && more != "" {
+		more = "(" + more + ")"
+	}
+	return strings.TrimRight(fmt.Sprintf("%s\t%s %-10s%s", t.ID, ticketStatus(t), mark, more), " ")
 }

@@ -177,7 +177,7 @@ func TestTools(t *testing.T) {
 		{"crm_ticket -t tB --cleanup", 105, "", ""},
 		{"crm_ticket -t tA -s", 0, "", `standby="true"`},
 		{"crm_verify -L", 0, "", ""},
-		{"crm_verify -X '<cib/>'", 0, "", ""},
+		{"crm_verify -X '<cib/>'", 78, "", ""},
 		{"crm_verify -X '<cib'", 78, "", ""},
 		{"crm_verify", 1, "", ""},
 		{"crmadmin -N", 0, "cluster node: n1 (1)\ncluster node: n2 (2)\n", ""},

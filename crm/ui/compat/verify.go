@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -13,54 +14,59 @@ import (
 	check "github.com/quorate/quorate/crm/verify"
 )
 
-// crmVerify is crm_verify: is a configuration sound?
-func crmVerify(stdio IO, args []string) int {
-	f := &frame{"crm_verify", "check a configuration", stdio}
-	var o output
-	var source, argument, save string
-	verbose := false
-	from := func(name string) func(string) error {
-		return func(s string) error { source, argument = name, s; return nil }
-	}
-	rest, code, done := f.parse(args, append(o.table(),
-		option{short: 'L', long: "live-check", help: "check the configuration of the running cluster", set: from("live")},
-		option{short: 'x', long: "xml-file", value: true, arg: "FILE", help: "check a file", set: from("file")},
-		option{short: 'X', long: "xml-text", value: true, arg: "XML", help: "check this text", set: from("text")},
-		option{short: 'p', long: "xml-pipe", help: "check standard input", set: from("pipe")},
-		option{short: 'S', long: "save-xml", value: true, arg: "FILE", help: "save what was checked", set: text(&save)},
-		option{short: 'V', long: "verbose", help: "show warnings too", set: flag(&verbose)}))
-	switch {
-	case done:
-		return code
-	case len(rest) > 0:
-		return f.fail(exitUsage, "unexpected argument %q; see crm_verify --help", rest[0])
-	case source == "":
-		return f.fail(exitError, "No configuration source specified.  Use --help for usage information.")
-	}
-	if err := o.begin(f, args); err != nil {
-		return f.failed(err)
-	}
-	data, err := verifyInput(stdio, source, argument)
-	if err != nil {
-		return o.end(err)
-	}
-	return o.end(verify(&o, data, verbose, save))
+// verifyOptions are the options of crm_verify.
+type verifyOptions struct {
+	output
+	source, argument, save string
+	quiet                  bool
 }
 
-func verifyInput(stdio IO, source, argument string) ([]byte, error) {
-	switch source {
+// crmVerify is crm_verify: is a configuration sound?
+func crmVerify(stdio IO, args []string) int {
+	var o verifyOptions
+	from := func(name string) func(string) error {
+		return func(s string) error { o.source, o.argument = name, s; return nil }
+	}
+	return o.serve(&frame{"crm_verify", "check a configuration; with --verbose, warnings are shown too", stdio}, args, []option{
+		{short: 'L', long: "live-check", help: "check the configuration of the running cluster", set: from("live")},
+		{short: 'x', long: "xml-file", value: true, arg: "FILE", help: "check a file", set: from("file")},
+		{short: 'X', long: "xml-text", value: true, arg: "XML", help: "check this text", set: from("text")},
+		{short: 'p', long: "xml-pipe", help: "check standard input", set: from("pipe")},
+		{short: 'S', long: "save-xml", value: true, arg: "FILE", help: "save what was checked", set: text(&o.save)},
+		{short: 'q', long: "quiet", help: "answer by the exit code alone", set: flag(&o.quiet)},
+	}, o.run)
+}
+
+func (o *verifyOptions) run(rest []string) error {
+	if err := o.noArguments(rest); err != nil {
+		return err
+	}
+	data, err := o.input()
+	if err != nil {
+		return err
+	}
+	if o.quiet {
+		o.f.io.Err = io.Discard
+	}
+	return verify(&o.output, data, o.f.io.verbose, o.save)
+}
+
+func (o *verifyOptions) input() ([]byte, error) {
+	switch o.source {
+	case "":
+		return nil, coded(exitError, "No configuration source specified.  Use --help for usage information.")
 	case "live":
 		return liveCIB()
 	case "file":
-		data, err := readDocument(argument)
+		data, err := readDocument(o.argument)
 		if err != nil {
 			return nil, coded(exitError, "Couldn't parse input file: %w", err)
 		}
 		return data, nil
 	case "pipe":
-		return bounded.ReadAll(stdio.In, xmltree.MaxSize)
+		return io.ReadAll(io.LimitReader(o.f.io.In, xmltree.MaxSize))
 	}
-	return []byte(argument), nil
+	return []byte(o.argument), nil
 }
 
 // verify checks the document: its form, what it refers to, and what the policy says of it. As of Pacemaker's, the
@@ -68,7 +74,17 @@ func verifyInput(stdio IO, source, argument string) ([]byte, error) {
 func verify(o *output, data []byte, verbose bool, save string) error {
 	invalid := coded(exitConfig, "Errors found during check: config not valid")
 	doubtful := coded(exitConfig, "Warnings found during check: config may not be valid")
+	root, unread := xmltree.Parse(data) // it may be too large for a tree, and still a document
+	if unread == nil && root.Name != "cib" {
+		return coded(exitProtocol, "This tool can only check complete configurations (i.e. those starting with <cib>).")
+	}
 	doc, problems, err := cibxml.Read(data)
+	if err == nil && unread == nil {
+		err = schemaViolation(root)
+	}
+	if err == nil && unread == nil && root.Child("configuration") == nil {
+		err = errors.New("the document has no configuration")
+	}
 	if err != nil {
 		o.warn("error: %v", err)
 		return invalid
@@ -104,7 +120,10 @@ func verify(o *output, data []byte, verbose bool, save string) error {
 			o.warn("%s: %s", map[bool]string{true: "error", false: "warning"}[m.Error], m.Text)
 		}
 	}
-	list := doubts(doc, d)
+	list := configurationDoubts(doc)
+	if unread != nil || root.Child("status") != nil { // a saved configuration says nothing of its nodes
+		list = append(statusDoubts(doc, d), list...)
+	}
 	if verbose {
 		for _, text := range list {
 			o.warn("warning: %s", text)
@@ -119,8 +138,8 @@ func verify(o *output, data []byte, verbose bool, save string) error {
 	return nil
 }
 
-// doubts lists what crm_verify warns of besides what is wrong with the configuration itself.
-func doubts(doc *cib.Document, d *policy.Decision) []string {
+// statusDoubts lists what crm_verify warns of in the state of the cluster.
+func statusDoubts(doc *cib.Document, d *policy.Decision) []string {
 	var out []string
 	known := make(map[string]bool)
 	for _, n := range d.Cluster.Nodes {
@@ -144,6 +163,11 @@ func doubts(doc *cib.Document, d *policy.Decision) []string {
 			out = append(out, fmt.Sprintf("resource %s runs on %s and is not in the configuration", r.ID, r.Active[0].Name))
 		}
 	}
+	return out
+}
+
+// configurationDoubts lists what crm_verify warns of in a configuration that is not wrong.
+func configurationDoubts(doc *cib.Document) (out []string) {
 	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
 		seen := make(map[string]bool)
 		for i := range r.Operations.List {
@@ -175,76 +199,4 @@ func doubts(doc *cib.Document, d *policy.Decision) []string {
 		}
 	}
 	return out
-}
-
-// crmRule is crm_rule: is a rule of the configuration in effect?
-func crmRule(stdio IO, args []string) int {
-	f := &frame{"crm_rule", "tell whether rules are in effect", stdio}
-	var o output
-	var check bool
-	var date, xmlText string
-	var rules []string
-	rest, code, done := f.parse(args, append(o.table(),
-		option{short: 'c', long: "check", help: "check whether the rules are in effect", set: flag(&check)},
-		option{short: 'd', long: "date", value: true, arg: "DATE", help: "at this time instead of now", set: text(&date)},
-		option{short: 'r', long: "rule", value: true, arg: "ID", help: "the rule; may be given again", set: list(&rules)},
-		option{short: 'X', long: "xml-text", value: true, arg: "XML", help: "in this configuration; - is standard input", set: text(&xmlText)}))
-	switch {
-	case done:
-		return code
-	case len(rest) > 0 || !check || len(rules) == 0:
-		return f.fail(exitUsage, "usage: crm_rule --check --rule ID [--date DATE]")
-	}
-	if err := o.begin(f, args); err != nil {
-		return f.failed(err)
-	}
-	return o.end(checkRules(&o, stdio, rules, date, xmlText))
-}
-
-func checkRules(o *output, stdio IO, ids []string, date, xmlText string) error {
-	var data []byte
-	var err error
-	switch xmlText {
-	case "":
-		data, err = liveCIB()
-	case "-":
-		data, err = bounded.ReadAll(stdio.In, xmltree.MaxSize)
-	default:
-		data = []byte(xmlText)
-	}
-	if err != nil {
-		return err
-	}
-	doc, _, err := cibxml.Read(data)
-	if err != nil {
-		return &codeError{exitDataErr, err}
-	}
-	now := time.Now()
-	if date != "" {
-		if now, err = parseDate(date); err != nil {
-			return &codeError{exitUsage, err}
-		}
-	}
-	var worst error
-	for _, id := range ids {
-		if err := checkRule(o, doc, id, now); err != nil && worst == nil {
-			worst = err
-		}
-	}
-	return worst
-}
-
-func checkRule(o *output, doc *cib.Document, id string, now time.Time) error {
-	r := findRule(doc, id)
-	if r == nil {
-		return coded(exitNoSuch, "Could not determine whether rule %s is in effect: Rule not found", id)
-	}
-	said, err := ruleState(r, now)
-	if said != "" {
-		o.printf("Rule %s %s\n", id, said)
-	}
-	if err != nil && o.xml != nil {
-		o.xml.Empty("rule-check", "rule-id", id, "rc", fmt.Sprint(exitCode(err)))
-	}
-	return err
 }

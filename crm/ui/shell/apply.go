@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/admin/plan"
+	"github.com/quorate/quorate/crm/admin/installed"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
@@ -35,7 +36,7 @@ func (s *Shell) readConfig(ctx context.Context, name string) (*cib.Document, err
 				files = append(files, filepath.Join(name, e.Name()))
 			}
 		}
-		for _, sub := range subdirectories(name) {
+		for _, sub := range installed.Folders(name) {
 			s.warn("%s: folders in a folder are not read", filepath.Join(name, sub))
 		}
 		if len(files) == 0 {

@@ -15,40 +15,13 @@ import (
 	"time"
 )
 
-// This file and runagent.go alone of the package start programs: the editor, a filter, dot, and, when the shell works on a
-// file without a daemon, agents of this machine for their metadata; and quorate-web.
+// This file and runagent.go alone of the package start programs: the editor, a filter, dot, and quorate-web.
 
 // Bounds of programs that are asked something.
 const (
 	metadataTime   = 10 * time.Second
 	maxProgramText = 16 << 20
 )
-
-// runMetadata runs an OCF agent's meta-data action. The file must belong to root or to the caller and must not
-// be writable by others.
-func runMetadata(ctx context.Context, root, file string) ([]byte, error) {
-	st, err := os.Stat(file)
-	if err != nil {
-		return nil, err
-	}
-	if sys, ok := st.Sys().(*syscall.Stat_t); ok && sys.Uid != 0 && int(sys.Uid) != os.Getuid() {
-		return nil, failf("unsafe-file", "%s belongs to uid %d, neither root nor you: not run", file, sys.Uid)
-	}
-	if st.Mode().Perm()&0o022 != 0 {
-		return nil, failf("unsafe-file", "%s can be written by others: not run (chmod go-w)", file)
-	}
-	ctx, cancel := context.WithTimeout(ctx, metadataTime)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, file, "meta-data")
-	name := filepath.Base(file)
-	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C", "OCF_ROOT=" + root, "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1",
-		"OCF_RESOURCE_TYPE=" + name, "OCF_RESOURCE_INSTANCE=" + name, "OCF_RESOURCE_PROVIDER=" + filepath.Base(filepath.Dir(file))}
-	out, err := boundedOutput(cmd)
-	if err != nil {
-		return nil, failf("agent-failed", "metadata of %s: %w", file, err)
-	}
-	return out, nil
-}
 
 // boundedOutput runs a program in a process group of its own and returns its bounded output.
 func boundedOutput(cmd *exec.Cmd) ([]byte, error) {

@@ -8,26 +8,20 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/installed"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/verify"
 )
 
-// Where OCF and fence agents are installed; the environment may name another OCF root, as agents expect it.
-const (
-	ocfRoot   = "/usr/lib/ocf"
-	fenceDirs = "/usr/sbin"
-)
-
+// ocfRoot is where OCF agents are installed; the environment may name another place, as agents expect it.
 func (s *Shell) ocfRoot() string {
 	if root := s.cfg.Getenv("OCF_ROOT"); root != "" {
 		return root
 	}
-	return ocfRoot
+	return installed.OCFRoot
 }
 
 // catalog has the agents. A running daemon is asked; on a file the agents of this machine are.
@@ -57,7 +51,7 @@ func (s *Shell) metadataText(ctx context.Context, name string) ([]byte, error) {
 	case "ocf":
 		dir := filepath.Join(s.ocfRoot(), "resource.d", ref.Provider)
 		if st, err := os.Stat(dir); err != nil || !st.IsDir() {
-			if len(subdirectories(filepath.Join(s.ocfRoot(), "resource.d"))) > 0 {
+			if len(installed.Folders(filepath.Join(s.ocfRoot(), "resource.d"))) > 0 {
 				return nil, verify.ErrNoAgent
 			}
 			return nil, fmt.Errorf("%w: no OCF agents are installed here", verify.ErrNoMetadata)
@@ -67,8 +61,8 @@ func (s *Shell) metadataText(ctx context.Context, name string) ([]byte, error) {
 			return nil, verify.ErrNoAgent
 		}
 	case "stonith":
-		if strings.HasPrefix(ref.Type, "fence_") && slices.ContainsFunc(executables(fenceDirs), func(n string) bool { return strings.HasPrefix(n, "fence_") }) {
-			return nil, presence(fenceDirs, ref.Type)
+		if strings.HasPrefix(ref.Type, "fence_") && slices.ContainsFunc(installed.Programs(installed.FenceDir), func(n string) bool { return strings.HasPrefix(n, "fence_") }) {
+			return nil, presence(installed.FenceDir, ref.Type)
 		}
 		return nil, verify.ErrNoMetadata
 	case "lsb":
@@ -78,7 +72,7 @@ func (s *Shell) metadataText(ctx context.Context, name string) ([]byte, error) {
 	default:
 		return nil, verify.ErrNoMetadata
 	}
-	return runMetadata(ctx, s.ocfRoot(), file)
+	return installed.Agents{Root: s.ocfRoot()}.FileMetadata(ctx, file)
 }
 
 // noAgent is the error about an agent that does not exist, with the nearest that does.
@@ -123,63 +117,35 @@ func (s *Shell) listAgents(ctx context.Context, class string) ([]string, error) 
 		}
 		return list, explain(err)
 	}
-	kind, provider, _ := strings.Cut(class, ":")
-	var out []string
-	switch kind {
-	case "ocf":
-		for _, p := range subdirectories(filepath.Join(s.ocfRoot(), "resource.d")) {
-			if provider != "" && p != provider {
-				continue
-			}
-			for _, name := range executables(filepath.Join(s.ocfRoot(), "resource.d", p)) {
-				out = append(out, "ocf:"+p+":"+name)
-			}
-		}
-	case "stonith":
-		for _, name := range executables(fenceDirs) {
-			if strings.HasPrefix(name, "fence_") {
-				out = append(out, "stonith:"+name)
-			}
-		}
-	case "lsb":
-		for _, name := range executables("/etc/init.d") {
-			out = append(out, "lsb:"+name)
-		}
-	case "systemd", "service":
-		for _, dir := range []string{"/lib/systemd/system", "/etc/systemd/system"} {
-			entries, _ := os.ReadDir(dir)
-			for _, e := range entries {
-				if unit, ok := strings.CutSuffix(e.Name(), ".service"); ok {
-					out = append(out, kind+":"+unit)
-				}
-			}
-		}
-	default:
-		return nil, failf("bad-value", "%q is no class of agents: ocf, stonith, systemd, service, lsb", class)
-	}
-	sort.Strings(out)
-	return out, nil
+	return installed.Agents{Root: s.ocfRoot()}.List(class)
 }
 
-func subdirectories(dir string) []string {
-	entries, _ := os.ReadDir(dir)
-	var out []string
-	for _, e := range entries {
-		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
-			out = append(out, e.Name())
-		}
-	}
-	return out
-}
+// pacemakersOwn are the agents that only Pacemaker's package has. A configuration may be written where it is not installed.
+var pacemakersOwn = []string{"HealthCPU", "HealthIOWait", "HealthSMART", "attribute", "controld", "ifspeed", "o2cb", "ping", "remote"}
 
-func executables(dir string) []string {
-	entries, _ := os.ReadDir(dir)
-	var out []string
-	for _, e := range entries {
-		st, err := os.Stat(filepath.Join(dir, e.Name()))
-		if err == nil && st.Mode().IsRegular() && st.Mode()&0o111 != 0 && !strings.HasPrefix(e.Name(), ".") {
-			out = append(out, e.Name())
+// provider returns the provider that has an OCF agent: heartbeat before pacemaker before others, as in the field's shell.
+// What is installed nowhere is taken for heartbeat's, unless its name says otherwise.
+func (s *Shell) provider(ctx context.Context, agent string) string {
+	if s.providers == nil {
+		list, _ := s.listAgents(ctx, "ocf") // without one, the check of the agent says what is wrong
+		s.providers = make(map[string][]string)
+		for _, a := range list {
+			if p := strings.Split(a, ":"); len(p) == 3 {
+				s.providers[p[2]] = append(s.providers[p[2]], p[1])
+			}
 		}
 	}
-	return out
+	has := s.providers[agent]
+	for _, p := range []string{"heartbeat", "pacemaker"} {
+		if slices.Contains(has, p) {
+			return p
+		}
+	}
+	switch {
+	case len(has) > 0:
+		return slices.Min(has)
+	case slices.Contains(pacemakersOwn, agent):
+		return "pacemaker"
+	}
+	return "heartbeat"
 }

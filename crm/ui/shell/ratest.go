@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/contract"
+	"github.com/quorate/quorate/crm/admin/installed"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/verify"
 )
@@ -51,7 +52,7 @@ func (s *Shell) cmdRaTest(c *call) error {
 	if err != nil {
 		return err
 	}
-	text, err := runMetadata(c.ctx, s.ocfRoot(), file)
+	text, err := installed.Agents{Root: s.ocfRoot()}.FileMetadata(c.ctx, file)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/contract"
 	"github.com/quorate/quorate/crm/base/atomicfile"
+	"github.com/quorate/quorate/crm/admin/installed"
 )
 
 // agentFile finds an OCF agent where the daemon of this machine would; "" = there is none.
@@ -26,7 +27,7 @@ func (s *Shell) agentFile(ref agents.Ref) string {
 		s.warn("agent-dirs of quorated.toml are not searched: %v", err)
 	}
 	dirs := append(settings.Dirs, filepath.Join(s.ocfRoot(), "resource.d"))
-	if s.ocfRoot() != ocfRoot { // who names a root means the agent there
+	if s.ocfRoot() != installed.OCFRoot { // who names a root means the agent there
 		dirs = append([]string{dirs[len(dirs)-1]}, settings.Dirs...)
 	}
 	for _, dir := range dirs {
