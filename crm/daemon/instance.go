@@ -161,7 +161,10 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.loop.onDecision, d.loop.feed = d.record, d.feedWatchdog
 	d.ables = newUnrunnable(d)
 	d.timings = newTimings(time.Now)
+	conf := &corosyncConf{path: p.corosyncConf(), log: d.log}
+	conf.update(n.State())
 	d.events.also = func(before, after *command.State, list []api.Event) {
+		conf.update(after)
 		d.timings.happened(before, after, list)
 		d.anomalies.happened(after, list)
 		d.changes.fenced(before, after)

@@ -96,6 +96,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if err := makeFolders(p, cred); err != nil {
 		return err
 	}
+	linkCorosyncConf(p)
 	if err := checkDisk(p.Var, p.neededToStart(), freeSpace); err != nil {
 		return err
 	}
@@ -297,7 +298,7 @@ func makeFolders(p Paths, cred *subprocess.Credential) error {
 		node bool
 	}
 	folders := []folder{{p.Etc, 0o755, false}, {p.Var, 0o755, false}, {p.Run, 0o755, false}, {p.runnerDir(), 0o700, false}, {p.nodeDir(), 0o700, true},
-		{p.nodeRunDir(), 0o700, true}}
+		{p.nodeRunDir(), 0o700, true}, {filepath.Dir(p.corosyncConf()), 0o755, true}}
 	if dir := p.agentState(); dir != "" {
 		folders = append(folders, folder{dir, 0o755, false})
 	}
