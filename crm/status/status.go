@@ -815,10 +815,10 @@ func (p *printer) stopped(depth int, r *model.Resource) {
 			return
 		}
 		title := "Stopped"
-		if wantedRole(r) == model.RoleStopped {
-			title = "Stopped (disabled)"
-		} else if text := maskedBelow(r, n); text != "" {
+		if text := maskedBelow(r, n); text != "" {
 			title = "Stopped (" + text + ")"
+		} else if wantedRole(r) == model.RoleStopped {
+			title = "Stopped (disabled)"
 		}
 		lists[title] = append(lists[title], n.Name)
 	}

@@ -23,7 +23,7 @@ func lockable(r *model.Resource) bool {
 // recordedLock takes over a lock that the history records, unless it has ended.
 func (u *unpacker) recordedLock(r *model.Resource, n *model.Node, h *cib.ResourceHistory) {
 	since, ok := values.Integer(h.ShutdownLock)
-	if !ok || since == 0 || !lockable(r) {
+	if !ok || since == 0 {
 		return
 	}
 	c := u.c
@@ -31,7 +31,9 @@ func (u *unpacker) recordedLock(r *model.Resource, n *model.Node, h *cib.Resourc
 		action.DeleteHistory(c, r, n)
 		return
 	}
-	r.LockNode, r.LockTime = n, since
+	if lockable(r) {
+		r.LockNode, r.LockTime = n, since
+	}
 }
 
 // locks locks resources to nodes that are being shut down, and keeps locked ones off other nodes
