@@ -42,7 +42,7 @@ type Option struct {
 	Type    OptionType
 	Choices []string // TypeChoice: values, compared without regard to case
 	OldText []string // older words for values of TypeChoice that are accepted
-	Min     int64    // TypeInteger, with Bounded
+	Min     int64    // TypeInteger and TypeScore, with Bounded
 	Max     int64
 	Bounded bool
 	// Negative says that a TypeTimeout may be negative, with a meaning of its own.
@@ -78,8 +78,12 @@ func (o *Option) Check(value string) error {
 			return bad(fmt.Sprintf("a whole number from %d to %d", o.Min, o.Max))
 		}
 	case TypeScore:
-		if _, err := ParseScore(value); err != nil {
+		n, err := ParseScore(value)
+		if err != nil {
 			return bad("a whole number, INFINITY or -INFINITY")
+		}
+		if o.Bounded && int64(n) < o.Min {
+			return bad(fmt.Sprintf("a whole number of at least %d, or INFINITY", o.Min))
 		}
 	case TypeDuration:
 		if _, err := ParseInterval(value); err != nil {

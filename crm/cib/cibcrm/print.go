@@ -2,14 +2,12 @@ package cibcrm
 
 import (
 	"cmp"
-	"fmt"
 	"path"
 	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -24,7 +22,7 @@ type PrintOptions struct {
 	// XML prints every object as an xml statement.
 	XML bool
 	// Field prints what the field's shell prints where that says less or is harder to read, for people and programs that
-	// compare: objects with other characters than those of ASCII and recipients with descriptions as xml statements, and no ids of
+	// compare: alerts whose recipients have descriptions as xml statements, and no ids of
 	// parameters, meta-attributes and attributes. Where something refers to such an id, the text does not paste back.
 	Field bool
 }
@@ -142,12 +140,12 @@ func (p *printer) add(keyword, id string, comments []string, text func() string,
 	if !p.opts.XML {
 		s = text()
 	}
-	if p.opts.Field && !p.hidden && fieldXML(s, o) {
+	if p.opts.Field && !p.hidden && fieldXML(o) {
 		s = ""
 	}
 	if s == "" || !p.hidden && !p.readsBack(s, keyword, o) {
 		if s = xmlStatement(o, keyword); p.opts.Field {
-			s = charRefs(idsLast.ReplaceAllString(s, "<$1$3 id=$2$4>"))
+			s = idsLast.ReplaceAllString(s, "<$1$3 id=$2$4>")
 		}
 	}
 	var b strings.Builder
@@ -176,42 +174,8 @@ func xmlStatement(o cib.Object, keyword string) string {
 var idsLast = regexp.MustCompile(`<(nvpair|acl_permission|rule|expression) id=("[^"]*")((?: [\w-]+="[^"]*")*)(/?)>`)
 
 // fieldXML reports whether the field's shell has no statement for the object.
-func fieldXML(text string, o cib.Object) bool {
-	ascii := strings.IndexFunc(text, func(r rune) bool { return r > unicode.MaxASCII }) < 0
-	switch {
-	case o.Alert != nil:
-		return !ascii || slices.ContainsFunc(o.Alert.Recipients, func(r cib.AlertRecipient) bool { return r.Description != "" })
-	case o.Node != nil:
-		return strings.IndexFunc(o.Node.Description, func(r rune) bool { return r > unicode.MaxASCII }) >= 0
-	case o.Set != nil:
-		return false
-	}
-	return !ascii
-}
-
-// charRefs writes characters beyond ASCII in XML as numbers, those in the attributes of objects themselves in base 16,
-// others in base 10: as the field's shell writes them.
-func charRefs(text string) string {
-	var b strings.Builder
-	attribute := ""
-	start := 0 // of the present word
-	for i, r := range text {
-		switch {
-		case r == ' ' || r == '\n':
-			start = i + 1
-		case r == '"' && i > start && text[i-1] == '=':
-			attribute = text[start : i-1]
-		}
-		switch {
-		case r <= unicode.MaxASCII:
-			b.WriteRune(r)
-		case slices.Contains([]string{"description", "node", "ticket", "path"}, attribute):
-			fmt.Fprintf(&b, "&#x%X;", r)
-		default:
-			fmt.Fprintf(&b, "&#%d;", r)
-		}
-	}
-	return b.String()
+func fieldXML(o cib.Object) bool {
+	return o.Alert != nil && slices.ContainsFunc(o.Alert.Recipients, func(r cib.AlertRecipient) bool { return r.Description != "" })
 }
 
 // alone returns an object without its comments, which are printed before it, and with references for its members,

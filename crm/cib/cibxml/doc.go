@@ -18,5 +18,6 @@
 //	<!--quorate-node-link link="lan" address="10.0.0.1"-->
 //
 // Comments of the crm shell stand before their object as <!--# text-->, with "\" before a "\" and between
-// two "-". Other comments are not kept.
+// two "-". They are also read
+// at the start of their object, where crmsh has them. Other comments are not kept.
 package cibxml

@@ -110,7 +110,8 @@ func (d *decoder) defaults(list *[]cib.AttributeSet) {
 
 // attributeSet reads a block of name/value pairs.
 func (d *decoder) attributeSet(list *[]cib.AttributeSet) {
-	s := cib.AttributeSet{Pos: d.at(), Comments: d.takeComments()}
+	s := cib.AttributeSet{Pos: d.at()}
+	d.ownComments(&s.Comments)
 	for i := range d.attrs {
 		a := &d.attrs[i]
 		switch string(a.name) {
@@ -323,7 +324,8 @@ func (d *decoder) fields(id *string, field func(string) *string, extra func(*att
 }
 
 func (d *decoder) nodeElement() {
-	n := cib.Node{Pos: d.at(), Comments: d.takeComments()}
+	n := cib.Node{Pos: d.at()}
+	d.ownComments(&n.Comments)
 	for i := range d.attrs {
 		a := &d.attrs[i]
 		switch string(a.name) {
@@ -382,7 +384,8 @@ func (d *decoder) resource(top bool) *cib.Resource {
 	default:
 		return nil
 	}
-	r.Pos, r.Comments = d.at(), d.takeComments()
+	r.Pos = d.at()
+	d.ownComments(&r.Comments)
 	agent := r.Kind == cib.Primitive || r.Kind == cib.Template
 	for i := range d.attrs {
 		a := &d.attrs[i]
@@ -604,7 +607,8 @@ func (d *decoder) constraint() {
 	case "rsc_ticket":
 		c.Kind = cib.Ticket
 	}
-	c.Pos, c.Comments = d.at(), d.takeComments()
+	c.Pos = d.at()
+	d.ownComments(&c.Comments)
 	for i := range d.attrs {
 		a := &d.attrs[i]
 		if f := constraintField(&c, string(a.name)); f != nil {
@@ -774,7 +778,8 @@ func setField(s *cib.ResourceSet, name string) *string {
 }
 
 func (d *decoder) tag() {
-	t := cib.Tag{Pos: d.at(), Comments: d.takeComments(), ID: d.get("id")}
+	t := cib.Tag{Pos: d.at(), ID: d.get("id")}
+	d.ownComments(&t.Comments)
 	d.onlyAttributes("id")
 	for d.child() {
 		if string(d.name) != "obj_ref" {
@@ -820,7 +825,8 @@ func (d *decoder) fencingLevel() {
 }
 
 func (d *decoder) aclRole() {
-	r := cib.ACLRole{Pos: d.at(), Comments: d.takeComments(), ID: d.get("id"), Description: d.get("description")}
+	r := cib.ACLRole{Pos: d.at(), ID: d.get("id"), Description: d.get("description")}
+	d.ownComments(&r.Comments)
 	d.onlyAttributes("id", "description")
 	for d.child() {
 		if string(d.name) == "acl_right" {
@@ -837,7 +843,8 @@ func (d *decoder) aclRole() {
 }
 
 func (d *decoder) aclUser() {
-	u := cib.ACLUser{Pos: d.at(), Comments: d.takeComments(), ID: d.get("id")}
+	u := cib.ACLUser{Pos: d.at(), ID: d.get("id")}
+	d.ownComments(&u.Comments)
 	d.onlyAttributes("id")
 	for d.child() {
 		if string(d.name) == "role_ref" {
@@ -854,7 +861,8 @@ func (d *decoder) aclUser() {
 }
 
 func (d *decoder) aclTarget() cib.ACLTarget {
-	t := cib.ACLTarget{Pos: d.at(), Comments: d.takeComments(), ID: d.get("id"), Name: d.get("name")}
+	t := cib.ACLTarget{Pos: d.at(), ID: d.get("id"), Name: d.get("name")}
+	d.ownComments(&t.Comments)
 	d.onlyAttributes("id", "name")
 	for d.child() {
 		if string(d.name) != "role" {
@@ -902,7 +910,8 @@ func (d *decoder) permission() (p cib.ACLPermission, ok bool) {
 }
 
 func (d *decoder) alert() {
-	x := cib.Alert{Pos: d.at(), Comments: d.takeComments(), ID: d.get("id"), Description: d.get("description"), Path: d.get("path")}
+	x := cib.Alert{Pos: d.at(), ID: d.get("id"), Description: d.get("description"), Path: d.get("path")}
+	d.ownComments(&x.Comments)
 	d.onlyAttributes("id", "description", "path")
 	parts := make([]byte, 0, 8)
 	for d.child() {

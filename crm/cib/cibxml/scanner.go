@@ -3,6 +3,7 @@ package cibxml
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -51,8 +52,9 @@ type scanner struct {
 	empty bool     // that tag is an empty-element tag; its end comes next
 	attrs []attr
 
-	comments    []string // crm shell comments since the last tag
-	tagComments []string // those that stood before the start tag read last
+	comments    []string  // crm shell comments since the last tag
+	tagComments []string  // those that stood before the start tag read last
+	owner       *[]string // of the object whose start tag was read last: it gets the comments that it begins with
 	// around is the path of the element in which the whole text belongs; "" = none.
 	around string
 	// setting is called for each comment that holds a setting of our own (see the package documentation) with
@@ -380,6 +382,7 @@ func (s *scanner) endTag() {
 	}
 	s.open = s.open[:len(s.open)-1]
 	s.pos = end + 1
+	s.claimComments(true)
 	s.comments = s.comments[:0]
 }
 
@@ -405,6 +408,9 @@ func (s *scanner) startTag() bool {
 	}
 	s.name = data[begin:pos]
 	s.attrs = s.attrs[:0]
+	if s.owner != nil {
+		s.claimComments(!slices.Contains([]string{"primitive", "group"}, string(s.name)))
+	}
 	s.comments, s.tagComments = s.tagComments[:0], s.comments
 	for {
 		space := pos
@@ -620,6 +626,24 @@ func (s *scanner) takeComments() []string {
 	list := make([]string, len(s.tagComments))
 	copy(list, s.tagComments)
 	return list
+}
+
+// ownComments gives an object, whose start tag was read last, the comments before it and those that it begins with, where
+// crmsh stores them. Comments before its first member are the member's.
+func (s *scanner) ownComments(list *[]string) {
+	*list = s.takeComments()
+	if !s.empty {
+		s.owner = list
+	}
+}
+
+// claimComments ends what ownComments began, at the next tag.
+func (s *scanner) claimComments(own bool) {
+	if s.owner != nil && own {
+		*s.owner = append(*s.owner, s.comments...)
+		s.comments = s.comments[:0]
+	}
+	s.owner = nil
 }
 
 // Comments in XML must not hold "--" nor end with "-".

@@ -2,7 +2,6 @@ package controller
 
 import (
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -89,8 +88,8 @@ func (f *fencingRetries) tick(now time.Duration, s *command.State) {
 }
 
 func maxFencingAttempts(doc *cib.Document) int {
-	if n, err := strconv.Atoi(cib.EffectiveProperty(doc, "fencing-max-attempts")); err == nil && n > 0 {
-		return n
+	if n, err := cib.ParseScore(cib.EffectiveProperty(doc, "fencing-max-attempts")); err == nil && n > 0 {
+		return int(n)
 	}
 	return 10
 }

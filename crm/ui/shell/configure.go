@@ -190,7 +190,7 @@ func (s *Shell) cmdStatement(c *call) error {
 	var list []*cibcrm.Statement
 	if c.text != "" {
 		// The word may be short or an old name: the statement begins with the command's own.
-		_, rest, _ := strings.Cut(c.text, " ")
+		rest := afterFirstWord(c.text)
 		var errs []error
 		if list, errs = cibcrm.Parse(c.cmd.name + " " + rest); len(errs) > 0 {
 			return statementErrors(errs, s.line)

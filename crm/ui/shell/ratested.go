@@ -14,8 +14,8 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/contract"
-	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/admin/installed"
+	"github.com/quorate/quorate/crm/base/atomicfile"
 )
 
 // agentFile finds an OCF agent where the daemon of this machine would; "" = there is none.

@@ -168,7 +168,7 @@ func (s *Shell) cmdScriptRun(c *call) error {
 func (s *Shell) cmdScriptJSON(c *call) error {
 	text := strings.Join(c.args, " ")
 	if c.text != "" {
-		_, text, _ = strings.Cut(c.text, " ")
+		text = afterFirstWord(c.text)
 		text = strings.Trim(strings.TrimSpace(text), "'")
 	}
 	var call3 []json.RawMessage

@@ -197,7 +197,8 @@ func (s *Shell) flags(args []string) (rest []string, code int, stop bool) {
 			s.compgen(context.Background())
 			return nil, exitOK, true
 		case a == "--version":
-			fmt.Fprintf(s.out, "crm %s\n", version.Version)
+			// Scripts compare the second word with the versions of crmsh, whose language this is.
+			fmt.Fprintf(s.out, "crm 4.4.1 (Quorate %s)\n", version.Version)
 			return nil, exitOK, true
 		case a == "-f" || name == "--file":
 			s.opts.file, ok = get()

@@ -2,6 +2,8 @@ package shell
 
 import (
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 )
@@ -13,4 +15,14 @@ func splitWords(text string) ([]string, error) {
 		return []string{first, strings.TrimSpace(rest)}, nil
 	}
 	return cibcrm.Words(text)
+}
+
+// afterFirstWord returns a line without its first word and the blank after it, which may be a tab or a no-break space.
+func afterFirstWord(text string) string {
+	at := strings.IndexFunc(text, unicode.IsSpace)
+	if at < 0 {
+		return ""
+	}
+	_, size := utf8.DecodeRuneInString(text[at:])
+	return text[at+size:]
 }
