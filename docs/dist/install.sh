@@ -17,7 +17,9 @@ share=$PREFIX/share/quorate
 manifest=$share/SHA256SUMS
 names=$(cd "$top/bin" 2>/dev/null && for f in *; do [ -L "$f" ] && echo "$f"; done || true)
 # Those that people type. ha_logger is for agents alone, and Debian's resource-agents come with a package that has its own.
-typed=$(for f in crm $names; do [ "$f" = ha_logger ] || echo "$f"; done)
+typed=$(for f in crm $names; do case $f in ha_logger | pacemaker-*) ;; *) echo "$f" ;; esac; done)
+# pcs asks Pacemaker's daemons for the metadata of options, in the first of these folders on Debian and in the second elsewhere.
+daemons="$PREFIX/lib/pacemaker $PREFIX/libexec/pacemaker"
 
 # ours says whether a file was put there by an installation of Quorate.
 ours() {
@@ -81,6 +83,12 @@ install_all() {
     # Whole paths: the tool that makes the packages takes a link to a name beside it for a folder.
     for name in $names; do link "$tools/crm" "$tools/$name"; done
     for name in $typed; do link "$tools/crm" "$COMPAT_DIR/$name"; done
+    for dir in $daemons; do
+        for name in $names; do
+            case $name in pacemaker-*) ;; *) continue ;; esac
+            [ "$COMPAT_DIR" != "$PREFIX/sbin" ] || [ -e "$DESTDIR$dir/$name" ] || link "$tools/crm" "$dir/$name"
+        done
+    done
     for f in "$top"/bin/man/*; do [ -f "$f" ] && put 0644 "bin/man/$(basename "$f")" "$PREFIX/share/man/man8/$(basename "$f")"; done
     unit=$(mktemp)
     sed -e "s|/usr/sbin/|$PREFIX/sbin/|g" -e "s|/usr/share/|$PREFIX/share/|g" "$top/docs/dist/quorated.service" > "$unit"
@@ -114,7 +122,7 @@ install_all() {
 
 uninstall_all() {
     [ -f "$DESTDIR$manifest" ] || { echo "$manifest is not there: nothing was installed with PREFIX=$PREFIX" >&2; exit 1; }
-    for dir in "$tools" "$COMPAT_DIR"; do
+    for dir in "$tools" "$COMPAT_DIR" $daemons; do
         for f in "$DESTDIR$dir"/*; do
             if [ -L "$f" ] && ours "$f"; then rm -f "$f"; fi
         done
@@ -122,7 +130,9 @@ uninstall_all() {
     while read -r _ f; do rm -f "$DESTDIR$f"; done < "$DESTDIR$manifest"
     rm -f "$DESTDIR$manifest"
     find "$DESTDIR$PREFIX/share/doc/quorate" -depth -type d -exec rmdir {} \; 2>/dev/null || true
-    for dir in "$tools" "$share/alerts" "$share"; do
+    conf=$DESTDIR/etc/corosync/corosync.conf
+    case $(readlink "$conf" || true) in /run/quorate/*) rm "$conf" ;; esac
+    for dir in "$tools" "$share/alerts" "$share" $daemons; do
         rmdir "$DESTDIR$dir" 2>/dev/null || true
     done
     case $COMPAT_DIR in */quorate/*) rmdir "$DESTDIR$COMPAT_DIR" "$DESTDIR$(dirname "$COMPAT_DIR")" 2>/dev/null || true ;; esac

@@ -1,4 +1,4 @@
-# What .ci/dist makes the packages from.
+# What .ci/dist makes the package quorate from: the names of Pacemaker's tools, where people and programs look for them.
 name: quorate
 arch: "@ARCH@"
 platform: linux
@@ -7,22 +7,20 @@ mtime: "@TIME@"
 section: admin
 maintainer: Quorate developers <quorate@localhost>
 description: |
-  Cluster resource manager
-  Keeps services running on a group of servers: watches nodes and services, decides
-  where each runs, and moves it when something fails. Takes Pacemaker's agents,
-  configurations and habits.
+  Cluster resource manager, in the place of Pacemaker and corosync
+  Puts crm and the names of Pacemaker's tools into /usr/sbin, and stands in for
+  pacemaker and corosync, so that agents and pcs install beside it.
 license: Apache-2.0
 contents:
-  - src: "@STAGE@/"
+  - src: "@STAGE@/quorate/"
     dst: /
     type: tree
 overrides:
   deb:
-    recommends: [resource-agents, fence-agents]
+    depends: ["quorate-core (>= @DEB_VERSION@)"]
+    provides: ["pacemaker (= @PACEMAKER@)", "pacemaker-cli-utils (= @PACEMAKER@)", "corosync (= 3.1.7)"]
     conflicts: [corosync, crmsh, pacemaker, pacemaker-cli-utils]
   rpm:
-    recommends: [resource-agents, fence-agents-all]
+    depends: ["quorate-core >= @RPM_VERSION@"]
+    provides: ["pacemaker = @PACEMAKER@", "pacemaker-cli = @PACEMAKER@", "corosync = 3.1.7"]
     conflicts: [corosync, crmsh, pacemaker, pacemaker-cli]
-scripts:
-  postinstall: docs/dist/postinstall.sh
-  preremove: docs/dist/preremove.sh

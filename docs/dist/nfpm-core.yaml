@@ -1,0 +1,28 @@
+# What .ci/dist makes the package quorate-core from: all that runs a cluster, and no file that another package has.
+name: quorate-core
+arch: "@ARCH@"
+platform: linux
+version: "@VERSION@"
+mtime: "@TIME@"
+section: admin
+maintainer: Quorate developers <quorate@localhost>
+description: |
+  Cluster resource manager
+  Keeps services running on a group of servers: watches nodes and services, decides
+  where each runs, and moves it when something fails. Takes Pacemaker's agents,
+  configurations and habits. Its tools are in /usr/libexec/quorate, so that it can
+  be installed beside Pacemaker.
+license: Apache-2.0
+contents:
+  - src: "@STAGE@/quorate-core/"
+    dst: /
+    type: tree
+overrides:
+  deb:
+    recommends: [resource-agents, fence-agents]
+    replaces: ["quorate (<< @DEB_VERSION@)"] # older ones have these files themselves
+  rpm:
+    recommends: [resource-agents, fence-agents-all]
+scripts:
+  postinstall: docs/dist/postinstall.sh
+  preremove: docs/dist/preremove.sh
