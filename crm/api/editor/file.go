@@ -10,8 +10,6 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/crm/api/client"
-	"github.com/quorate/quorate/crm/base/atomicfile"
-	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"

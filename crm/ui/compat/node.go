@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -121,7 +122,6 @@ func (o *nodeOptions) listNodes(members []command.Member, l *api.Local) {
 		o.printf("%s\n", strings.Join(names, " "))
 	}
 }
-
 
 // inPartition reports whether this node reaches a peer. Of one without links it knows only what the leader says.
 func inPartition(p *api.Peer, quorate bool) bool {

@@ -35,7 +35,7 @@ func patchable(root *xmltree.Element) *xmltree.Element {
 // patchset collects the steps that make one tree of another.
 type patchset struct {
 	versions           bool // changes of the version are steps, too
-	order bool // attributes that have changed places are listed, too
+	order              bool // attributes that have changed places are listed, too
 	deletions, changes []*xmltree.Element
 }
 

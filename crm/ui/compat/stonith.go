@@ -19,9 +19,9 @@ type stonithOptions struct {
 	output
 	what, argument, agent string
 	timeout, tolerance    time.Duration
-	quiet, cleanup bool
-	index string
-	levelDevices []string
+	quiet, cleanup        bool
+	index                 string
+	levelDevices          []string
 	params                []cib.NVPair
 }
 
@@ -200,7 +200,6 @@ func (o *stonithOptions) register(c *cluster) error {
 		return nil
 	})
 }
-
 
 // fenceTargets are the nodes that a device can fence as its parameters say; all says that they do not say it.
 func fenceTargets(r *cib.Resource) (names []string, all bool) {

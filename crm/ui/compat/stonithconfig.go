@@ -1,5 +1,14 @@
 package compat
 
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/crm/cib"
+)
+
 // installed lists the fence agents.
 func (o *stonithOptions) installed() error {
 	list, err := agentNames("stonith")
