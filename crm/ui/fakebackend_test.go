@@ -5,6 +5,8 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -49,4 +51,8 @@ func (b fakeBackend) View(context.Context, server.Confirmation) (*command.State,
 
 func (b fakeBackend) Propose(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
 	return b.cluster.propose(ctx, e)
+}
+
+func (b fakeBackend) CIB(context.Context, bool) ([]byte, error) {
+	return cibxml.Write(status.CIB(b.cluster.now(), "a"), cibxml.Options{}), nil
 }

@@ -60,6 +60,8 @@ type scanner struct {
 	// setting is called for each comment that holds a setting of our own (see the package documentation) with
 	// its name and what follows.
 	setting func(name, text []byte)
+	// anyComment is called for each comment; nil = nobody wants them.
+	anyComment func(text []byte)
 	// text is called for character data other than white space.
 	text func()
 
@@ -293,6 +295,8 @@ func (s *scanner) declaration() bool {
 			return false
 		}
 		switch text := rest[4:end]; {
+		case s.anyComment != nil:
+			s.anyComment(text)
 		case len(text) > maxText:
 		case bytes.HasPrefix(text, []byte("#")):
 			s.comments = append(s.comments, unescapeComment(string(text[1:])))

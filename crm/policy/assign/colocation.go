@@ -471,7 +471,10 @@ func (a *assigner) applyClone(x, p *model.Resource, c *model.Colocation) {
 		return
 	}
 	for _, instance := range p.Children {
-		a.apply(x, instance, c)
+		// An unmanaged instance that stays on a node which cannot be used does not count as stopped.
+		if instance.Kind != cib.Primitive || instance.Assigned != nil || instance.Managed || len(instance.Active) == 0 {
+			a.apply(x, instance, c)
+		}
 	}
 }
 

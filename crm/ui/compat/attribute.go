@@ -132,7 +132,7 @@ func crmStandby(io IO, args []string) int {
 }
 
 // errNoValue says that nothing matches a query.
-var errNoValue = fmt.Errorf("nothing matches: %w", errNotSet)
+var errNoValue = fmt.Errorf("%w", errNotSet)
 
 func (o *attributeOptions) run(rest []string) error {
 	if err := o.noArguments(rest); err != nil {
@@ -303,7 +303,7 @@ func (o *attributeOptions) show(c *cluster, section string) error {
 	}
 	switch {
 	case len(found) == 0 && !o.dflt:
-		return errNoValue
+		return fmt.Errorf("%s: %w", cmp.Or(o.name, o.id, section), errNoValue)
 	case len(found) == 0:
 		found = append(found, &cib.NVPair{Value: o.fallback})
 	}

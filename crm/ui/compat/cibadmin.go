@@ -205,14 +205,17 @@ func (o *cibadminOptions) query(f *frame, path *xmltree.XPath) error {
 	if err != nil {
 		return err
 	}
-	if live && path == nil && o.scope == "" && !o.shallow {
+	if (live || len(data) > xmltree.MaxSize) && path == nil && o.scope == "" && !o.shallow {
 		// DRBD's fence handler looks for the quorum before the first ">".
 		_, err := f.io.Out.Write(bytes.TrimPrefix(data, []byte(xmlDeclaration)))
 		return err
 	}
-	root, err := xmltree.ParseXML(data, !live)
+	root, err := parseTree(data)
 	if err != nil {
 		return err
+	}
+	if live {
+		root = patchable(root) // a part has no use for the comments
 	}
 	found := []*xmltree.Element{section(root, o.scope)}
 	if path != nil {

@@ -24,6 +24,15 @@ func (o *cibadminOptions) changeLive(f *frame, given *xmltree.Element, path *xml
 		return err
 	}
 	defer end()
+	if given != nil {
+		// A saved document may be that of another day or cluster: its addresses and timings are not taken over.
+		given.Each(func(e *xmltree.Element) bool {
+			if e.Name == xmltree.CommentName && strings.HasPrefix(e.Text, "quorate-") {
+				e.Remove()
+			}
+			return true
+		})
+	}
 	if o.what == "patch" {
 		if err := checkVersion(c.version(), given); err != nil {
 			return err

@@ -40,7 +40,7 @@ func withFile(path string) (restore func()) {
 }
 
 // parseTree reads XML with its comments.
-func parseTree(text []byte) (*xmltree.Element, error) { return xmltree.ParseXML(text, true) }
+func parseTree(text []byte) (*xmltree.Element, error) { return cibxml.Tree(text) }
 
 // documentTree returns a document as a tree.
 func documentTree(doc *cib.Document) (*xmltree.Element, error) {

@@ -20,6 +20,8 @@ var rewriteSessions = goflag.Bool("rewrite-sessions", false, "write what the too
 var thisRun = regexp.MustCompile(` cib-last-written="[^"]*"|\w{3} \w{3} [ \d]\d \d\d:\d\d:\d\d \d{4}|` +
 	`(last-rc-change|last-granted|last-failure[^"]*" value)="[^"]*"|(end="|until: )\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ`)
 
+var lastWritten = regexp.MustCompile(` cib-last-written="[^"]*"`)
+
 // TestSessions runs sequences of commands on files and shadows. Below each line with "$" stand its output, its error
 // output ("! "), its exit code unless that is 0 ("? "), and the lines that it removed from files or added ("- ", "+ ").
 // .ci/tools runs the same commands with Pacemaker's tools; docs/reference-tools.md lists where the answers differ.
@@ -112,6 +114,13 @@ func runStep(t *testing.T, line string) string {
 	before := fileLines(t)
 	var out, errs bytes.Buffer
 	code := tools[args[0]](IO{In: in, Out: &out, Err: &errs}, args[1:])
+	names, _ := filepath.Glob("*")
+	for _, name := range names { // checksums and patches must not depend on the time
+		text := readText(t, name)
+		if pinned := lastWritten.ReplaceAllString(text, ` cib-last-written="Mon Mar  3 09:00:00 2025"`); pinned != text {
+			writeText(t, name, pinned)
+		}
+	}
 	after := fileLines(t)
 	if output != "" {
 		writeText(t, output, out.String())

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/status"
 	check "github.com/quorate/quorate/crm/verify"
 )
 
@@ -74,16 +76,20 @@ func (o *verifyOptions) input() ([]byte, error) {
 func verify(o *output, data []byte, verbose bool, save string) error {
 	invalid := coded(exitConfig, "Errors found during check: config not valid")
 	doubtful := coded(exitConfig, "Warnings found during check: config may not be valid")
-	root, unread := xmltree.Parse(data) // it may be too large for a tree, and still a document
-	if unread == nil && root.Name != "cib" {
-		return coded(exitProtocol, "This tool can only check complete configurations (i.e. those starting with <cib>).")
-	}
 	doc, problems, err := cibxml.Read(data)
-	if err == nil && unread == nil {
-		err = schemaViolation(root)
-	}
-	if err == nil && unread == nil && root.Child("configuration") == nil {
+	switch {
+	case err != nil:
+		if root, err := parseTree(data); err == nil && root.Name != "cib" {
+			return coded(exitProtocol, "This tool can only check complete configurations (i.e. those starting with <cib>).")
+		}
+	case !bytes.Contains(data, []byte("<configuration")):
 		err = errors.New("the document has no configuration")
+	case olderSchema(doc.Head.ValidateWith, status.PacemakerSchema):
+		if root, unread := parseTree(data); unread == nil { // else it is too large for a tree
+			err = schemaViolation(root)
+		}
+	default:
+		err = unknownSchema(doc.Head.ValidateWith)
 	}
 	if err != nil {
 		o.warn("error: %v", err)
@@ -121,7 +127,7 @@ func verify(o *output, data []byte, verbose bool, save string) error {
 		}
 	}
 	list := configurationDoubts(doc)
-	if unread != nil || root.Child("status") != nil { // a saved configuration says nothing of its nodes
+	if bytes.Contains(data, []byte("<status")) { // a saved configuration says nothing of its nodes
 		list = append(statusDoubts(doc, d), list...)
 	}
 	if verbose {
