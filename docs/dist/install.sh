@@ -108,6 +108,8 @@ install_all() {
     put 0644 LICENSE "$PREFIX/share/doc/quorate/LICENSE"
     find docs -name '*.md' | sort | while read -r f; do put 0644 "$f" "$PREFIX/share/doc/quorate/${f#docs/}"; done
     install -d -m 0755 "$DESTDIR$SYSCONFDIR/quorate"
+    # Shadows of root lie here, and "pcs config checkpoint" fails without the folder.
+    [ "$COMPAT_DIR" != /usr/sbin ] || [ -d "$DESTDIR/var/lib/pacemaker/cib" ] || install -d -m 0750 "$DESTDIR/var/lib/pacemaker/cib"
     # What "crm version --verify" compares. Links are not in it.
     mkdir -p "$DESTDIR$share"
     sort -u "$list" | while read -r f; do printf '%s  %s\n' "$(sha256sum "$DESTDIR$f" | cut -d' ' -f1)" "$f"; done > "$DESTDIR$manifest"
@@ -132,7 +134,7 @@ uninstall_all() {
     find "$DESTDIR$PREFIX/share/doc/quorate" -depth -type d -exec rmdir {} \; 2>/dev/null || true
     conf=$DESTDIR/etc/corosync/corosync.conf
     case $(readlink "$conf" || true) in /run/quorate/*) rm "$conf" ;; esac
-    for dir in "$tools" "$share/alerts" "$share" $daemons; do
+    for dir in "$tools" "$share/alerts" "$share" $daemons /var/lib/pacemaker/cib /var/lib/pacemaker; do
         rmdir "$DESTDIR$dir" 2>/dev/null || true
     done
     case $COMPAT_DIR in */quorate/*) rmdir "$DESTDIR$COMPAT_DIR" "$DESTDIR$(dirname "$COMPAT_DIR")" 2>/dev/null || true ;; esac

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"
@@ -66,7 +67,7 @@ func (b *File) read() (data, text []byte, err error) {
 		} else if st.Size() > maxFile {
 			return nil, nil, fmt.Errorf("read the CIB: %s has %d bytes, at most %d", b.Path, st.Size(), maxFile)
 		}
-		if data, err = os.ReadFile(b.Path); err != nil {
+		if data, err = bounded.ReadFile(b.Path, maxFile); err != nil {
 			return nil, nil, fmt.Errorf("read the CIB: %w", err)
 		}
 	}

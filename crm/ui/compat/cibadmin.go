@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/status"
@@ -180,7 +181,7 @@ func (o *cibadminOptions) xml(f *frame) (*xmltree.Element, error) {
 	case !o.given:
 		return nil, bare(exitUsage, "Please supply XML to process with -X, -x or -p")
 	case o.pipe:
-		data, err = io.ReadAll(io.LimitReader(f.io.In, xmltree.MaxSize+1))
+		data, err = bounded.ReadAll(f.io.In, xmltree.MaxSize)
 	case o.file != "":
 		data, err = readDocument(o.file)
 	}

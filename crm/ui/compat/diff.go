@@ -7,7 +7,6 @@ import (
 	"io"
 	"strings"
 
-	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 )

@@ -3,7 +3,6 @@ package compat
 import (
 	"bytes"
 	"errors"
-	"io"
 	"os"
 	"slices"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"
@@ -25,7 +25,7 @@ func toolFile(path string) (*editor.File, error) {
 	if path != "-" {
 		return file, nil
 	}
-	text, err := io.ReadAll(io.LimitReader(os.Stdin, maxDocument))
+	text, err := bounded.ReadAll(os.Stdin, maxDocument)
 	file.Text = append([]byte{}, text...)
 	return file, err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 func quorumTool(stdio IO, args []string) int {
 	f := &frame{"corosync-quorumtool", "show the votes and whether there is quorum", stdio}
 	list, address, hex, refused, order := false, false, false, "", ""
-	device := false
+	device, expected := false, ""
 	refuse := func(what string) func(string) error { return func(string) error { refused = what; return nil } }
 	rest, code, done := f.parse(args, []option{
 		{short: 's', help: "the state of quorum (default)", set: func(string) error { list = false; return nil }},
@@ -24,7 +25,7 @@ func quorumTool(stdio IO, args []string) int {
 		{short: 'H', help: "ids in hexadecimal", set: flag(&hex)},
 		{short: 'o', value: true, arg: "ORDER", help: "a, i: by id (default), n: by name", set: text(&order)},
 		{short: 'v', value: true, arg: "VOTES", help: "not served: each voter has one vote", set: refuse("each voter has one vote: the setting \"voter\" of a node takes it away")},
-		{short: 'e', value: true, arg: "VOTES", help: "not served: the cluster counts its voters itself", set: refuse("the cluster counts its voters itself; when most are lost for good, \"crm cluster recover\" goes on without them")},
+		{short: 'e', value: true, arg: "VOTES", help: "refused unless it is the number of voters, which the cluster counts itself", set: text(&expected)},
 	})
 	switch {
 	case done:
@@ -42,6 +43,12 @@ func quorumTool(stdio IO, args []string) int {
 	}
 	defer end()
 	q := votesOf(c, l)
+	if expected == strconv.Itoa(q.expected) {
+		return exitOK
+	}
+	if expected != "" {
+		return f.fail(exitError, "the cluster counts its voters itself; when most are lost for good, \"crm cluster recover\" goes on without them")
+	}
 	q.device = device
 	if order == "n" {
 		slices.SortStableFunc(q.members, func(a, b voteMember) int { return strings.Compare(a.name, b.name) })

@@ -1,10 +1,10 @@
 package compat
 
 import (
-	"io"
 	"strconv"
 	"time"
 
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/rule"
 	"github.com/quorate/quorate/crm/rule/iso8601"
@@ -77,7 +77,7 @@ func (o *ruleOptions) document() (*xmltree.Element, error) {
 		data, err = liveCIB()
 		source = "from the CIB"
 	case "-":
-		data, err = io.ReadAll(io.LimitReader(o.f.io.In, xmltree.MaxSize+1))
+		data, err = bounded.ReadAll(o.f.io.In, xmltree.MaxSize)
 		source = "from STDIN"
 	}
 	if err != nil {

@@ -11,9 +11,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/quorate/quorate/crm/base/bounded"
-	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"

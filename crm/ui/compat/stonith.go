@@ -90,7 +90,7 @@ func stonithAdmin(stdio IO, args []string) int {
 		{short: 'v', long: "device", value: true, arg: "DEVICE", help: "a device of the level; may be given again", set: list(&o.levelDevices)},
 		{short: 'i', long: "index", value: true, arg: "1-9", help: "the level", set: text(&o.index)},
 		{short: 'n', long: "as-node-id", help: "accepted; a node is found by its name or its id", set: ignored},
-		{short: 'c', long: "cleanup", help: "not served: the history of fencing is part of the cluster's record", set: flag(&o.cleanup)},
+		{short: 'c', long: "cleanup", help: "with --history: refused unless it is empty; the history of fencing is part of the cluster's record", set: flag(&o.cleanup)},
 	}, o.table()...))
 	switch {
 	case done:
@@ -110,8 +110,8 @@ func stonithAdmin(stdio IO, args []string) int {
 
 func (o *stonithOptions) run() error {
 	switch {
-	case o.cleanup:
-		return coded(exitUnimplemented, "--cleanup is not served: the history of fencing is part of the cluster's record, and its oldest entries go by themselves")
+	case o.cleanup && o.what != "history":
+		return coded(exitUsage, "--cleanup goes with --history")
 	case o.what == "metadata":
 		return o.showMetadata("stonith:" + o.agent)
 	case o.what == "installed":
@@ -291,6 +291,9 @@ func (o *stonithOptions) history(c *cluster) error {
 		}
 		seen[key] = true
 		events = append(events, e)
+	}
+	if o.cleanup && len(events) > 0 {
+		return coded(exitUnimplemented, "--cleanup is not served: the history of fencing is part of the cluster's record, and its oldest entries go by themselves")
 	}
 	if o.xml != nil {
 		v, err := c.view()

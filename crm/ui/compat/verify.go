@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
@@ -66,7 +67,7 @@ func (o *verifyOptions) input() ([]byte, error) {
 		}
 		return data, nil
 	case "pipe":
-		return io.ReadAll(io.LimitReader(o.f.io.In, xmltree.MaxSize))
+		return bounded.ReadAll(o.f.io.In, xmltree.MaxSize)
 	}
 	return []byte(o.argument), nil
 }

@@ -12,8 +12,8 @@ import (
 	"sort"
 	"strings"
 
-	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/admin/installed"
+	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/installed"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/verify"
@@ -118,34 +119,4 @@ func (s *Shell) listAgents(ctx context.Context, class string) ([]string, error) 
 		return list, explain(err)
 	}
 	return installed.Agents{Root: s.ocfRoot()}.List(class)
-}
-
-// pacemakersOwn are the agents that only Pacemaker's package has. A configuration may be written where it is not installed.
-var pacemakersOwn = []string{"HealthCPU", "HealthIOWait", "HealthSMART", "attribute", "controld", "ifspeed", "o2cb", "ping", "remote"}
-
-// provider returns the provider that has an OCF agent: heartbeat before pacemaker before others, as in the field's shell.
-// What is installed nowhere is taken for heartbeat's, unless its name says otherwise.
-func (s *Shell) provider(ctx context.Context, agent string) string {
-	if s.providers == nil {
-		list, _ := s.listAgents(ctx, "ocf") // without one, the check of the agent says what is wrong
-		s.providers = make(map[string][]string)
-		for _, a := range list {
-			if p := strings.Split(a, ":"); len(p) == 3 {
-				s.providers[p[2]] = append(s.providers[p[2]], p[1])
-			}
-		}
-	}
-	has := s.providers[agent]
-	for _, p := range []string{"heartbeat", "pacemaker"} {
-		if slices.Contains(has, p) {
-			return p
-		}
-	}
-	switch {
-	case len(has) > 0:
-		return slices.Min(has)
-	case slices.Contains(pacemakersOwn, agent):
-		return "pacemaker"
-	}
-	return "heartbeat"
 }
