@@ -80,9 +80,6 @@ x=$(${NODE} -l | grep -c member); qx{ $SCORE \
 	}
 }
 
-// pacemakerRefusesToo are calls in Debian's agents that Pacemaker 2.1.5 and 3.0 do not take either.
-var pacemakerRefusesToo = []toolCall{}
-
 // TestToolCalls_OfInstalledAgents checks each option that an installed agent or handler gives a tool. AGENT_ROOTS may
 // name other roots than /, separated by colons, into which their packages were unpacked.
 func TestToolCalls_OfInstalledAgents(t *testing.T) {
@@ -119,7 +116,7 @@ func TestToolCalls_OfInstalledAgents(t *testing.T) {
 	}
 	t.Logf("%d different options are given", len(callers))
 	for call, path := range callers {
-		if complaint := unknownOption(call); complaint != "" && !slices.Contains(pacemakerRefusesToo, call) {
+		if complaint := unknownOption(call); complaint != "" {
 			t.Errorf("%s: %s", path, complaint)
 		}
 	}

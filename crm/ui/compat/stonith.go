@@ -42,6 +42,7 @@ func stonithAdmin(stdio IO, args []string) int {
 			return err
 		}
 	}
+	noHTML := refused("there is no HTML here; crm_mon --output-as=html --fence-history has it")
 	rest, code, done := f.parse(args, append([]option{
 		{short: 'B', long: "reboot", value: true, arg: "NODE", help: "have the cluster reboot a node, and wait for it", set: do("reboot")},
 		{short: 'F', long: "fence", value: true, arg: "NODE", help: "the same, but switch it off", set: do("off")},
@@ -89,6 +90,9 @@ func stonithAdmin(stdio IO, args []string) int {
 		{short: 'd', long: "deregister-level", value: true, arg: "TARGET", help: "delete the fencing level of -i from the configuration", set: do("deregister-level")},
 		{short: 'v', long: "device", value: true, arg: "DEVICE", help: "a device of the level; may be given again", set: list(&o.levelDevices)},
 		{short: 'i', long: "index", value: true, arg: "1-9", help: "the level", set: text(&o.index)},
+		{long: "html-cgi", help: "not served", set: noHTML},
+		{long: "html-stylesheet", value: true, arg: "URI", help: "not served", set: noHTML},
+		{long: "html-title", value: true, arg: "TITLE", help: "not served", set: noHTML},
 		{short: 'n', long: "as-node-id", help: "accepted; a node is found by its name or its id", set: ignored},
 		{short: 'c', long: "cleanup", help: "with --history: refused unless it is empty; the history of fencing is part of the cluster's record", set: flag(&o.cleanup)},
 	}, o.table()...))
