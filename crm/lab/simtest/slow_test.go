@@ -66,7 +66,8 @@ func TestSlowElection(t *testing.T) {
 				cfg := Config{Seed: uint64(i + 1), Nodes: nodes, kind: fenceStatus, script: func(w *world) {
 					w.slowDisks(tc.save, w.machines...)
 					w.slowLinks(tc.trip)
-					if w.undisturbed(10 * time.Second); w.err != nil {
+					w.undisturbed(10 * time.Second)
+					if w.want(w.leader() != nil, "nobody leads before the loss"); w.err != nil {
 						return
 					}
 					alone := w.hits["node alone"]
