@@ -155,7 +155,11 @@ func (m *Member) notifySolo(a *transition.Action, wall time.Time) transition.Out
 		return transition.Done
 	}
 	t.inFlight[m.runOwn(p, wall)] = a.Number
-	for _, id := range m.notifyPeers(&p) {
+	asked := m.notifyPeers(&p)
+	if m.held > m.lastLeader+m.cfg.QuorumTimeout {
+		return transition.InFlight // one of two voters has used its time up while it tried to fence the other
+	}
+	for _, id := range asked {
 		t.inFlight[id], t.answerBy[id] = a.Number, m.now+peerNotifyWait
 	}
 	return transition.InFlight
