@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/fencecheck"
@@ -180,41 +179,4 @@ func describe(list []exposure) (out []notice) {
 	add(unmanaged, notice{What: "Unmanaged or in maintenance, and so not recovered: " + admin.Some(names[unmanaged]),
 		Do: "When the work is done, end the maintenance of the resource or its node, or have it managed again."})
 	return out
-}
-
-// Weakening says, in a sentence each, which protection a cluster has before a change and lacks after it. The places of
-// services are compared in a small cluster only: in a large one that would hold up each command.
-func Weakening(before, after *admin.View, now time.Time) (texts []string) {
-	exposures := func(v *admin.View) []exposure {
-		o, err := Read(v, now)
-		if err != nil {
-			return nil // the change itself is refused for it
-		}
-		if Size(v.Document) <= SmallCluster {
-			o.Placement = Place(v, now)
-		}
-		return o.exposures()
-	}
-	fresh := exposures(after)
-	if len(fresh) == 0 {
-		return nil
-	}
-	standing := map[exposure]bool{}
-	for _, e := range exposures(before) {
-		if e.kind == stranded || e.kind == placeless {
-			standing[exposure{kind: stranded, service: e.service}] = true // wherever it runs
-		}
-		standing[e] = true
-	}
-	fresh = slices.DeleteFunc(fresh, func(e exposure) bool {
-		if e.service == "" && len(before.Document.Config.Resources) == 0 {
-			return true // the first services take nothing away
-		}
-		_, missing := admin.FindResource(before.Document, strings.FieldsFunc(e.service+" .", func(r rune) bool { return r == ' ' || r == ':' })[0])
-		return standing[e] || e.kind == stranded && standing[exposure{kind: stranded, service: e.service}] || e.service != "" && missing != nil
-	})
-	for _, n := range describe(fresh) {
-		texts = append(texts, "after this change: "+n.What)
-	}
-	return texts
 }

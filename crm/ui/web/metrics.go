@@ -112,11 +112,10 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	verdict, err := health.Ask(ctx, admin.Connect(c.Client), &admin.View{Document: doc, State: st, Local: l, Leader: leader, Quorate: leader != ""})
-	if err != nil {
-		return
+	read = err == nil // without a verdict no rule on it could fire, so the scrape counts as failed
+	if read {
+		judged(out, l, verdict)
 	}
-	read = true
-	judged(out, l, verdict)
 	nodes(out, view)
 	resources(out, view)
 	configuration(out, st)
