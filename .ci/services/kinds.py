@@ -2,7 +2,7 @@
 import os, shutil, subprocess
 
 import clients
-from machines import HERE, run
+from machines import HERE, Lab, run
 
 ADDRESS = "10.77.0.50"
 
@@ -23,6 +23,7 @@ class Service:
     systemd = False   # whether a systemd boots the machine
     faults = ("kill", "power-off", "cable", "standby", "move", "restart", "crash", "quorum")
     quick = ()        # of them, those of the short form; none = the service is not in it
+    unpack = ""       # a package that is unpacked into lab.unpacked, because installing it would bring Pacemaker
     pair_faults = ("peer-off", "power-off")  # on two machines with a slow fence device
 
     def disks(self, lab):
@@ -142,6 +143,61 @@ rm -rf {self.data}; mv {self.data}.new {self.data}; rm /var/lib/pgsql/tmp/PGSQL.
             m.run("crm", "resource", "cleanup", "pg", victim)
 
 
+class PAF(PostgreSQL):
+    """PostgreSQL under the agent of PostgreSQL Automatic Failover, which keeps its scores in permanent attributes."""
+    name = "paf"
+    unpack = "resource-agents-paf"
+    quick = ()
+    faults = ("power-off", "standby", "crash", "quorum")
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.text = f"""primitive pg ocf:noted:pgsqlms params bindir={self.bin} pgdata={self.data} pghost=/run/postgresql \\
+  op start timeout=60s op stop timeout=60s op promote timeout=60s op demote timeout=60s op notify timeout=60s \\
+  op monitor timeout=40s interval=2s role=Promoted op monitor timeout=40s interval=3s role=Unpromoted
+clone pgc pg meta promotable=true notify=true
+primitive pgip ocf:noted:IPaddr2 params ip={ADDRESS} cidr_netmask=24 nic=eth0 op monitor interval=10s timeout=20s
+colocation pgip-with inf: pgip pgc:Promoted
+order pgip-up Mandatory: pgc:promote pgip:start symmetrical=false
+order pgip-down Mandatory: pgc:demote pgip:stop symmetrical=false
+"""
+
+    def disks(self, lab: Lab) -> None:
+        super().disks(lab)
+        for node in lab.nodes:
+            disk = f"{lab.dir}/disks/{node}"
+            shutil.copytree(f"{lab.unpacked}/usr/lib/ocf", f"{disk}/usr/lib/ocf", dirs_exist_ok=True)
+            shutil.copy(f"{HERE}/noted", f"{disk}/usr/lib/ocf/resource.d/noted/pgsqlms")
+            with open(f"{disk}/etc/paf.conf", "w") as f:
+                f.write(f"primary_conninfo = 'host={ADDRESS} user=postgres application_name={node}'\n")
+            with open(f"{disk}{self.data}/postgresql.conf", "a") as f:
+                f.write(lab.fill("include '/etc/paf.conf'\nsynchronous_standby_names = 'ANY 1 (@NODE_LIST@)'\n"
+                                 "wal_log_hints = on\nwal_retrieve_retry_interval = 1s\nwal_receiver_timeout = 10s\n"))
+            if node != "n1":  # the agent promotes the one that was shut down as a primary
+                run("runuser", "-u", "postgres", "--", "sh", "-euc", f"""cd {disk}{self.data}; : >standby.signal
+sed "/^include/d" postgresql.conf >first.conf
+{self.bin}/pg_ctl -D . -o "-c config_file=$PWD/first.conf -c listen_addresses= -k $PWD" -l first.log -w start
+{self.bin}/pg_ctl -D . -w stop""", cwd="/")
+
+    def movable(self, lab: Lab) -> None:
+        def score(node: str) -> int:
+            return int(lab.any().run("crm_attribute", "-l", "forever", "-N", node, "-n", "master-pg", "-d", "-1", "-G", "-q"))
+        lab.patient(lambda: all(score(n) > 1 for n in lab.nodes), 120)
+
+    def repair(self, lab: Lab, victim: str) -> None:
+        # A primary that lost its power may have more than the new one. It comes back as a standby that cannot follow.
+        m = lab.nodes[victim]
+        if not m.run("runuser", "-u", "postgres", "--", "sh", "-euc", f"""ask() {{ psql -At -h "$1" -c "$2"; }}
+[ "$(ask /run/postgresql "select pg_is_in_recovery() and now() - pg_postmaster_start_time() > '15s'")" = t ] || exit 0
+ask {ADDRESS} "select 'behind' where not exists (select from pg_stat_replication where application_name = '{victim}')" """, cwd="/"):
+            return
+        m.run("crm", "maintenance", "on", "pgc")
+        m.run("runuser", "-u", "postgres", "--", "sh", "-euc", f"""{self.bin}/pg_ctl -D {self.data} -m immediate -w stop; rm -rf {self.data}
+{self.bin}/pg_basebackup -h {ADDRESS} -U postgres -D {self.data} -X stream -c fast; : >{self.data}/standby.signal
+{self.bin}/pg_ctl -D {self.data} -l /var/log/postgresql/pg.log -w start""", cwd="/")
+        m.run("crm", "maintenance", "off", "pgc")
+
+
 class Redis(Service):
     name = "redis"
     exclusive, promotable, clones = ("redip",), {"red": 1}, ("red",)
@@ -246,6 +302,7 @@ class Galera(MySQL):
     exclusive, promotable, clones = ("galip",), {"gal": 3}, ("gal",)
     order = both("gal", "promote", "galip")
     main, moved, killed = "galip", "galip", ("gal", "galip")
+    # One of two machines is no majority for Galera itself, and would fail its monitor. With pc.ignore_sb it leaves that to fencing.
     settings = """binlog_format=row
 default_storage_engine=InnoDB
 innodb_autoinc_lock_mode=2
@@ -256,9 +313,9 @@ wsrep_cluster_address=gcomm://@NODE_LIST@
 wsrep_node_name=@NODE@
 wsrep_node_address=10.77.0.@NUMBER@
 wsrep_sst_method=rsync
-wsrep_provider_options=gcache.size=32M"""
+wsrep_provider_options='gcache.size=32M;pc.ignore_sb=@PAIR@'"""
     text = f"""primitive gal ocf:noted:galera params binary=/usr/bin/mysqld_safe config=/etc/mysql/lab.cnf pid=/run/mysqld/mysqld.pid socket=/run/mysqld/mysqld.sock \\
-  wsrep_cluster_address="gcomm://@NODE_LIST@" two_node_mode=@PAIR@ \\
+  wsrep_cluster_address="gcomm://@NODE_LIST@" \\
   op start timeout=120s op stop timeout=120s op promote timeout=300s op demote timeout=120s \\
   op monitor interval=2s role=Promoted timeout=30s op monitor interval=5s role=Unpromoted timeout=30s
 clone galc gal meta promotable=true promoted-max=@SIZE@
@@ -325,4 +382,4 @@ primitive vm ocf:noted:Slow meta allow-migrate=true resource-stickiness=100 op m
 """
 
 
-ALL = {k.name: k for k in (Nginx, PostgreSQL, Redis, MariaDB, Galera, Units, Slow)}
+ALL = {k.name: k for k in (Nginx, PostgreSQL, PAF, Redis, MariaDB, Galera, Units, Slow)}

@@ -136,7 +136,8 @@ link set eth0 up
 class Lab:
     """The caller is in network, mount and process namespaces of its own; they end with it."""
 
-    def __init__(self, folder: str, binaries: str, size: int, fence_seconds: float) -> None:
+    def __init__(self, folder: str, binaries: str, unpacked: str, size: int, fence_seconds: float) -> None:
+        self.unpacked = unpacked
         self.fence_seconds = fence_seconds  # how long the power switch takes to switch a machine off
         self.dir, self.systemd, self.recovered = folder, False, lambda victim: True
         common = f"{folder}/common"
