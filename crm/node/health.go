@@ -3,14 +3,13 @@ package node
 import (
 	"time"
 
+	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"
 )
 
 // Limits of what a node puts up with from its own machine.
 const (
-	// storagePatience is how long a save may take until a leader hands over: others can work meanwhile.
-	storagePatience = 2 * time.Second
 	// slowSave and slowTick are what counts as slow. A leader with slowSavesInRow such saves, or slowEvents such ticks within
 	// slowWindow, hands over to a better node, but not earlier than leadAtLeast after it was elected.
 	slowSavesInRow = 3
@@ -76,7 +75,7 @@ func (n *Node) ownReport() report {
 	if r.save < slowSave {
 		r.save = 0
 	}
-	r.slowDisk = r.save >= storagePatience || r.save > 0 && h.slowSaves >= slowSavesInRow
+	r.slowDisk = r.save >= timing.HandOver || r.save > 0 && h.slowSaves >= slowSavesInRow
 	r.starved = len(h.slow) >= slowEvents && n.now.Sub(h.slow[0]) < slowWindow
 	return r
 }
@@ -117,7 +116,7 @@ func (n *Node) examine() {
 	}
 	own := n.ownReport()
 	often := (own.slowDisk || own.starved) && n.now >= h.leading.Add(leadAtLeast)
-	if !often && n.StorageSilent() < storagePatience || n.mem.justAsked() {
+	if !often && n.StorageSilent() < timing.HandOver || n.mem.justAsked() {
 		return
 	}
 	if to := n.betterLeader(); to != 0 && n.mem.transfer(to) {
@@ -132,12 +131,12 @@ func (n *Node) nextExam() membership.Instant {
 	if h.saving == 0 {
 		return next
 	}
-	for _, limit := range [...]time.Duration{slowSave, storagePatience, n.mem.limits.StorageSilent} {
+	for _, limit := range [...]time.Duration{slowSave, timing.HandOver, n.mem.limits.StorageSilent} {
 		if at := h.saving.Add(limit); at > n.now {
 			next = min(next, at)
 		}
 	}
-	if n.con.role.State == replica.Leader && n.StorageSilent() >= storagePatience {
+	if n.con.role.State == replica.Leader && n.StorageSilent() >= timing.HandOver {
 		next = min(next, n.now.Add(askAgain)) // nobody could take over yet
 	}
 	return next

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/membership"
 )
 
@@ -11,8 +12,8 @@ import (
 // machine that has not booted and whose node process was killed a moment ago. So the next process there knows what that one knew, that its
 // log misses nothing, and may fence the other voter.
 
-// ResumeWithin bounds the time between the two processes. After a longer one an administrator may have vouched for this node as down.
-const ResumeWithin = 10 * time.Second
+// ResumeWithin bounds the time between the two processes.
+const ResumeWithin = timing.Resume
 
 // Resumable reports whether the next process may be told Config.Resumes if this one is killed now. That it is not so any more must be
 // noted before an Output is carried out, and when the process ends for an error.

@@ -14,6 +14,11 @@ const (
 	ToolWait = time.Second
 	// FenceRetry is the pause after one of two voters has failed to fence the other.
 	FenceRetry = 5 * time.Second
+	// HandOver is how long a save may take until a leader hands over to a better node. That stops no service.
+	HandOver = 2 * time.Second
+	// Resume bounds the time between two processes of one of two voters, if the second is to go on as the first would
+	// have. After a longer one an administrator may have confirmed the node as down.
+	Resume = 10 * time.Second
 )
 
 // Limits are the times for which a node waits before it gives somebody up: a peer, the leader, its storage or its runner.
@@ -74,6 +79,8 @@ func Table(doc *cib.Document) []Limit {
 		{"leader-silent", l.LeaderSilent, "a leader with heartbeats that is silent in raft is given up"},
 		{"two-node-hold", l.Hold, "one of two voters stops its services, unless its fencing of the other is under way"},
 		{"fence-retry", FenceRetry, "one of two voters repeats a fencing that has failed"},
+		{"resume", Resume, "one of two voters whose daemon was killed waits for the other one when it is back"},
+		{"storage-slow", HandOver, "a leader whose disk does not answer hands over to a better node"},
 		{"storage-silent", l.StorageSilent, "a node whose disk does not answer takes no part, and is fenced"},
 		{"storage-hangs", l.StorageHangs, "the node process ends if its disk does not answer"},
 		{"runner-silent", l.RunnerSilent, "a node whose runner does not answer gets no new resources, and fences nobody"},

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/crm/api"
 )
 
 // crmadmin is crmadmin: who leads, and what nodes there are.
@@ -73,8 +75,9 @@ func runAdmin(o *output, what, argument string, export, quiet bool) error {
 			return err
 		}
 		state := "S_NOT_DC"
+		lost := func(p api.Peer) bool { return p.Node == n.Name && !inPartition(&p, l.Quorate) }
 		switch m := c.state.Member(n.Name); {
-		case m == nil || !m.Online:
+		case m == nil || !m.Online, !l.Quorate && slices.ContainsFunc(l.Peers, lost):
 			return coded(exitNoSuch, "node %s is not online", n.Name)
 		case n.Name == l.Leader && len(c.state.Pending) > 0:
 			state = "S_TRANSITION_ENGINE"
