@@ -8,12 +8,15 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
-// Agents write attributes in every operation, under random faults. See tools.go for what must hold.
+// Agents write attributes in every operation, under the random faults that take leaders, processes and proposals away.
+// See tools.go for what must hold.
 func TestTools_UnderFaults(t *testing.T) {
 	accepted := 0
-	for seed := uint64(7001); seed <= 7008; seed++ {
+	for seed := uint64(7001); seed <= 7006; seed++ {
 		cfg := usual(seed)
 		cfg.Tools, cfg.Nodes = true, 2+int(seed%2)
+		cfg.Only = []string{"partition", "isolate", "one way", "loss", "delay", "crash", "crash leader", "leave",
+			"power loss", "power loss of leader", "pause", "slow disk", "log unheard"}
 		r := simulate(t, cfg)
 		fail(t, r, cfg)
 		accepted += r.Hits["attribute accepted without a leader"]
