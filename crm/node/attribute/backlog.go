@@ -281,8 +281,12 @@ func (b *Backlog) Applied(s *command.State) {
 			outdated = q.valueIn(base) != q.Was && !q.Change.Adds()
 		}
 		newer[q.key()] = outdated
+		fenced := s.Index >= q.Index && m.Fenced != q.Fenced
+		if fenced && m.Boot != b.cfg.Boot { // the node learns only now of the fencing by which it has booted
+			q.Fenced, b.out.Changed, fenced = m.Fenced, true, false
+		}
 		switch {
-		case s.Index >= q.Index && m.Fenced != q.Fenced && (q.inherited || m.Fenced == b.cfg.Incarnation):
+		case fenced && (q.inherited || m.Fenced == b.cfg.Incarnation):
 			b.end(at, 0, errFenced)
 		case outdated:
 			b.end(at, 0, errNewer)

@@ -199,6 +199,20 @@ func TestBacklog_DroppedAtFencing(t *testing.T) {
 	r.want("master-db", "")
 }
 
+// A machine that has booted learns late of the fencing that made it boot. That one ends none of its writes.
+func TestBacklog_FencingOfEarlierBoot(t *testing.T) {
+	r := newBacklogRig(t, command.Level4)
+	r.b = NewBacklog(BacklogConfig{Node: "a", Boot: "next", Incarnation: 2})
+	r.write(transient("a", "x", "1"), false)
+	r.b = NewBacklog(BacklogConfig{Node: "a", Boot: "next", Incarnation: 3, Inherited: r.b.Accepted()})
+	r.node(command.NodeLost, 1)
+	r.must(&command.Entry{Kind: command.KindConfirmDown, ConfirmDown: &command.ConfirmDown{Node: "a"}})
+	joined := command.NodeFact{Name: "a", Change: command.NodeJoined, Incarnation: 3, Boot: "next"}
+	r.must(&command.Entry{Kind: command.KindNodes, Nodes: &command.Nodes{Facts: []command.NodeFact{joined}}})
+	r.flush()
+	r.want("x", "1")
+}
+
 func TestBacklog_Bounded(t *testing.T) {
 	r := newBacklogRig(t, command.Level4)
 	for i := range maxWrites + 1 {
