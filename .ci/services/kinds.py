@@ -148,7 +148,8 @@ class PAF(PostgreSQL):
     name = "paf"
     unpack = "resource-agents-paf"
     quick = ()
-    faults = ("power-off", "standby", "crash", "quorum")
+    # Without the loss of the primary: after that an administrator has to rebuild its data.
+    faults, pair_faults = ("quorum",), ("peer-off",)
 
     def __init__(self) -> None:
         super().__init__()
@@ -171,8 +172,9 @@ order pgip-down Mandatory: pgc:demote pgip:stop symmetrical=false
             with open(f"{disk}/etc/paf.conf", "w") as f:
                 f.write(f"primary_conninfo = 'host={ADDRESS} user=postgres application_name={node}'\n")
             with open(f"{disk}{self.data}/postgresql.conf", "a") as f:
-                f.write(lab.fill("include '/etc/paf.conf'\nsynchronous_standby_names = 'ANY 1 (@NODE_LIST@)'\n"
-                                 "wal_log_hints = on\nwal_retrieve_retry_interval = 1s\nwal_receiver_timeout = 10s\n"))
+                # While the only standby is away, each attempt of the client leaves a connection that waits for it.
+                f.write(lab.fill("max_connections = 400\ninclude '/etc/paf.conf'\nsynchronous_standby_names = 'ANY 1 (@NODE_LIST@)'\n"
+                                 "wal_retrieve_retry_interval = 1s\nwal_receiver_timeout = 10s\n"))
             if node != "n1":  # the agent promotes the one that was shut down as a primary
                 run("runuser", "-u", "postgres", "--", "sh", "-euc", f"""cd {disk}{self.data}; : >standby.signal
 sed "/^include/d" postgresql.conf >first.conf
@@ -185,17 +187,7 @@ sed "/^include/d" postgresql.conf >first.conf
         lab.patient(lambda: all(score(n) > 1 for n in lab.nodes), 120)
 
     def repair(self, lab: Lab, victim: str) -> None:
-        # A primary that lost its power may have more than the new one. It comes back as a standby that cannot follow.
-        m = lab.nodes[victim]
-        if not m.run("runuser", "-u", "postgres", "--", "sh", "-euc", f"""ask() {{ psql -At -h "$1" -c "$2"; }}
-[ "$(ask /run/postgresql "select pg_is_in_recovery() and now() - pg_postmaster_start_time() > '15s'")" = t ] || exit 0
-ask {ADDRESS} "select 'behind' where not exists (select from pg_stat_replication where application_name = '{victim}')" """, cwd="/"):
-            return
-        m.run("crm", "maintenance", "on", "pgc")
-        m.run("runuser", "-u", "postgres", "--", "sh", "-euc", f"""{self.bin}/pg_ctl -D {self.data} -m immediate -w stop; rm -rf {self.data}
-{self.bin}/pg_basebackup -h {ADDRESS} -U postgres -D {self.data} -X stream -c fast; : >{self.data}/standby.signal
-{self.bin}/pg_ctl -D {self.data} -l /var/log/postgresql/pg.log -w start""", cwd="/")
-        m.run("crm", "maintenance", "off", "pgc")
+        """The faults of this service leave nothing to repair."""
 
 
 class Redis(Service):
