@@ -167,7 +167,7 @@ func TestTools(t *testing.T) {
 		{"crm_ticket -t tA -G granted", 0, "true\n", ""},
 		{"crm_ticket -t tA -r", 4, "", `granted="true"`},
 		{"crm_ticket -t tA -r -f", 0, "", `granted="false"`},
-		{"crm_ticket -t tA -r --force -S owner -v-1 -S expires -v0 -v 5 -S term", 0, "", `granted="false" standby="false" last-granted="1600000000" owner="-1" expires="0" term="5"`},
+		{"crm_ticket -t tA -r --force -S owner -v-1 -S expires -v0 -v 5 -S term", 0, "", `granted="false" last-granted="1600000000" standby="false" owner="-1" expires="0" term="5"`},
 		{"crm_ticket -t tA -r -S owner -v 1", 4, "", `!owner=`},
 		{"crm_ticket -t tA -S owner -S term -v 1", 64, "", `!term=`},
 		{"crm_ticket -t tA -q", 0, "State XML:\n\n<ticket_state id=\"tA\" granted=\"true\" standby=\"false\" last-granted=\"1600000000\"/>\n", ""},
