@@ -12,14 +12,17 @@ import (
 // Without quorum there is no log by which instances on other nodes could be notified. So a node that stops or demotes its own instance asks
 // the members that it still hears to run the notification, and waits a short time for their answers.
 
-// peerNotifyWait bounds that time: what runs on a node without quorum must end soon, whatever the others do.
-const peerNotifyWait = 5 * time.Second
+// What runs on a node without quorum must end soon, whatever the others do. A member that is heard may still get no messages, so it has
+// peerAcceptWait to say that it runs the notification, and only then peerNotifyWait for the result.
+const peerAcceptWait, peerNotifyWait = 250 * time.Millisecond, 5 * time.Second
 
 // PeerNotice is such a request, or the answer to it. Either may be lost.
 type PeerNotice struct {
 	Peer   string           `cbor:"-"` // who is to get it, or who sent it
 	Number int              `cbor:"1,keyasint"`
-	Notify *command.Pending `cbor:"2,keyasint,omitempty"` // nil = it is the answer
+	Notify *command.Pending `cbor:"2,keyasint,omitempty"` // nil = it is an answer
+	// Running says that the notification has begun, and that another answer follows at its end.
+	Running bool `cbor:"3,keyasint,omitempty"`
 }
 
 // PeerNotices returns what is to be sent to other members, and forgets it.
@@ -61,7 +64,11 @@ func (m *Member) notifyPeers(own *command.Pending) (asked []command.ActionID) {
 func (m *Member) PeerNotice(n PeerNotice, wall time.Time) {
 	if n.Notify == nil {
 		id := command.ActionID{Action: n.Number}
-		if m.solo != nil && m.solo.answerBy[id] != 0 {
+		switch {
+		case m.solo == nil || m.solo.answerBy[id] == 0:
+		case n.Running:
+			m.solo.answerBy[id] = m.now + peerNotifyWait
+		default:
 			m.solo.end(id, true)
 		}
 		return
@@ -73,6 +80,7 @@ func (m *Member) PeerNotice(n PeerNotice, wall time.Time) {
 		return
 	}
 	m.answers[m.runOwn(p, wall)] = answer
+	m.peerNotices = append(m.peerNotices, PeerNotice{Peer: n.Peer, Number: n.Number, Running: true})
 }
 
 // mayNotify reports whether an instance runs here, is not being stopped, and is not left to an administrator.

@@ -160,7 +160,7 @@ func (m *Member) notifySolo(a *transition.Action, wall time.Time) transition.Out
 		return transition.InFlight // one of two voters has used its time up while it tried to fence the other
 	}
 	for _, id := range asked {
-		t.inFlight[id], t.answerBy[id] = a.Number, m.now+peerNotifyWait
+		t.inFlight[id], t.answerBy[id] = a.Number, m.now+peerAcceptWait
 	}
 	return transition.InFlight
 }
