@@ -443,8 +443,8 @@ location w a rule 1: date spec weekdays=1 hours=2`
 		{"save", saved, "primitive a Dummy \\\n\tparams $id=shared fake=1"}, {"save", saved, "description=\u00e4"},
 		{"save", saved, "primitive d Dummy \\\n\tparams fake=1"}, {"save", saved, "to { y description=z }"}, {"save", saved, "order o _rsc_set_ a b"},
 		{"save", saved, "location l { ( a b ) } 1: n"}, {"save", saved, "date spec weekdays=1 hours=2"},
-		{"show", shown, "primitive a Dummy \\\n\tparams fake=1"}, {"show", shown, `xml <primitive id="c"`}, {"show", shown, `description="&#xE4;"`},
-		{"show", shown, `<nvpair name="fake" value="&#252;" id="c-instance_attributes-fake"/>`}, {"show", shown, `xml <alert id="m"`},
+		{"show", shown, "primitive a Dummy \\\n\tparams fake=1"}, {"show", shown, "primitive c Dummy"}, {"show", shown, "description=\u00e4"},
+		{"show", shown, "params fake=\u00fc"}, {"show", shown, `xml <alert id="m"`},
 	} {
 		if !strings.Contains(test.text, test.want) {
 			t.Errorf("%s prints\n%s\nwithout %q", test.name, test.text, test.want)
