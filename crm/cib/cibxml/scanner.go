@@ -294,6 +294,9 @@ func (s *scanner) declaration() bool {
 			s.fail(s.pos+end, "\"--\" inside of a comment")
 			return false
 		}
+		if rest[4] != '#' {
+			s.claimComments(true)
+		}
 		switch text := rest[4:end]; {
 		case s.anyComment != nil:
 			s.anyComment(text)
@@ -413,7 +416,7 @@ func (s *scanner) startTag() bool {
 	s.name = data[begin:pos]
 	s.attrs = s.attrs[:0]
 	if s.owner != nil {
-		s.claimComments(!slices.Contains([]string{"primitive", "group"}, string(s.name)))
+		s.claimComments(!slices.Contains([]string{"primitive", "group", "clone", "master", "bundle", "template"}, string(s.name)))
 	}
 	s.comments, s.tagComments = s.tagComments[:0], s.comments
 	for {
@@ -641,7 +644,7 @@ func (s *scanner) ownComments(list *[]string) {
 	}
 }
 
-// claimComments ends what ownComments began, at the next tag.
+// claimComments ends what ownComments began, at the next tag or comment of another kind.
 func (s *scanner) claimComments(own bool) {
 	if s.owner != nil && own {
 		*s.owner = append(*s.owner, s.comments...)

@@ -118,7 +118,8 @@ func WriteObject(kind string, o cib.Object) []byte {
 type writer struct {
 	bytes.Buffer
 	depth int
-	tag   bool // a start tag is open
+	tag   bool   // a start tag is open
+	last  string // the name in the start tag that was written last
 	plain bool
 }
 
@@ -140,7 +141,7 @@ func (w *writer) start(name string) {
 	w.indent()
 	w.WriteByte('<')
 	w.WriteString(name)
-	w.tag = true
+	w.tag, w.last = true, name
 	w.depth++
 }
 
@@ -408,6 +409,12 @@ func (w *writer) sets(element string, list []cib.AttributeSet) {
 }
 
 func (w *writer) set(element string, s *cib.AttributeSet) {
+	if w.tag && len(s.Comments) > 0 && !w.plain && w.last != "crm_config" && !strings.HasSuffix(w.last, "_defaults") {
+		// Comments at the start of an object are read as the object's, up to one of another kind.
+		w.close()
+		w.indent()
+		w.WriteString("<!-- -->\n")
+	}
 	w.comments(s.Comments)
 	w.start(element)
 	w.opt("id", s.ID)
