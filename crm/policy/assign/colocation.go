@@ -471,10 +471,7 @@ func (a *assigner) applyClone(x, p *model.Resource, c *model.Colocation) {
 		return
 	}
 	for _, instance := range p.Children {
-		// An unmanaged instance that stays on a node which cannot be used does not count as stopped.
-		if instance.Kind != cib.Primitive || instance.Assigned != nil || instance.Managed || len(instance.Active) == 0 {
-			a.apply(x, instance, c)
-		}
+		a.apply(x, instance, c)
 	}
 }
 
