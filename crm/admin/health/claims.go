@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -57,8 +59,9 @@ func unprobedNotice(node string, claims []*command.Claim) notice {
 	id, _, _ := strings.Cut(resources[0], ":")
 	return notice{Level: levelAct, Node: node, Resource: id,
 		What: fmt.Sprintf("%s may still run on %s, which cannot probe it (%s)", admin.Some(resources), node, claims[0].Reason),
-		Does: "It continues where it runs, but is neither started nor promoted on another node.",
-		Do:   fmt.Sprintf("Fix that on %s. If it does not run there, confirm that instead: crm resource clearstate %s %[1]s", node, id)}
+		Does: "It continues where it runs, but is neither started nor promoted on another node. " +
+			"If it is down for that and " + node + " goes offline, that node is fenced.",
+		Do: fmt.Sprintf("Fix that on %s. If it does not run there, confirm that instead: crm resource clearstate %s %[1]s", node, id)}
 }
 
 // refusedStarts reports the alarm of a leader whose decision the dispatch check has refused.
@@ -72,4 +75,22 @@ func (o *Outlook) refusedStarts() (out []notice) {
 		}
 	}
 	return out
+}
+
+// leftOn reports whether a node has stopped in order and may still run a resource.
+func leftOn(n *model.Node) bool {
+	return !n.Online && !n.Unclean && !n.ExpectedUp && len(n.Running) > 0
+}
+
+// leftRunning reports whether a service may still run on such a node. It is then neither known to be up nor down.
+func (s *service) leftRunning() bool {
+	return slices.ContainsFunc(s.instances, func(r *model.Resource) bool {
+		return slices.ContainsFunc(r.Active, leftOn) && (!s.promoted || r.Role == model.RolePromoted)
+	})
+}
+
+// unprobed reports whether a failure is a probe that could not be made, of which a claim has a notice of its own.
+func (o *Outlook) unprobed(f *model.FailedOp) bool {
+	return o.State != nil && f.Resource != nil && f.Op.Status == command.StatusNoSecrets && f.Op.Operation == "monitor" &&
+		o.State.Claim(cmp.Or(f.Resource.HistoryID, f.Resource.ID), f.Node.Name).Holds()
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -38,6 +39,9 @@ func TestClaims(t *testing.T) {
 			t.Fatal(err)
 		}
 		list := (&Outlook{Cluster: c, State: s, Quorate: true}).claims()
+		if down := (&Outlook{Cluster: c, State: s}).Notices(); tt.name == "left running" && strings.Contains(fmt.Sprint(down), "is down") {
+			t.Errorf("%s: the node is reported as failed: %+v", tt.name, down)
+		}
 		if len(list) != min(len(tt.want), 1) {
 			t.Errorf("%s: notices = %+v", tt.name, list)
 			continue

@@ -64,7 +64,7 @@ func (o *Outlook) Notices() []notice {
 		case n.IsRemoteKind():
 		case n.Unclean:
 			out = append(out, o.unclean(n))
-		case !n.Online:
+		case !n.Online && (o.State == nil || !leftOn(n)): // else the claims say what is known
 			out = append(out, o.down(n))
 		}
 	}
@@ -312,7 +312,7 @@ func (o *Outlook) failures() (out []notice) {
 	var list []*failure
 	for i := range o.Cluster.FailedOps {
 		f := &o.Cluster.FailedOps[i]
-		if f.Resource == nil {
+		if f.Resource == nil || o.unprobed(f) {
 			continue
 		}
 		why := agents.Result{Status: agents.Status(f.Op.Status), RC: agents.ExitCode(f.Op.RC), Reason: f.Op.ExitReason}.Describe()
@@ -354,7 +354,7 @@ func (o *Outlook) failed(f *failure) notice {
 		}
 		where = append(where, sure(r)...)
 		stopped = stopped || strings.EqualFold(r.TargetRole, "Stopped")
-		blocked = blocked || r.Blocked
+		blocked = blocked || r.Blocked || slices.ContainsFunc(r.Active, leftOn)
 		failing = failing || r.Failed
 		pending = cmp.Or(pending, r.PendingTask)
 	})

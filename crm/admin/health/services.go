@@ -94,7 +94,7 @@ func (s *service) managed() bool {
 
 // downServices lists the services that should run and do not. What the cluster is to leave alone is not among them.
 func (o *Outlook) downServices() []*service {
-	return slices.DeleteFunc(services(o.Cluster), func(s *service) bool { return s.up() || !s.managed() })
+	return slices.DeleteFunc(services(o.Cluster), func(s *service) bool { return s.up() || !s.managed() || s.leftRunning() })
 }
 
 // Homeless tells of services that should run and do not, where no failure says why.

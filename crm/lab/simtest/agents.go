@@ -226,6 +226,7 @@ func (m *machine) run(p *process, req agents.Request) {
 	end := func() {}
 	w.operations.begins(m, r)
 	if w.untouched && req.Operation != agents.OpMonitor && req.Operation != agents.OpNotify {
+		w.tellStatus()
 		w.violate("I20", "%s of %s on %s for nothing", req.Operation, req.Resource, m.name)
 	}
 	switch req.Operation {

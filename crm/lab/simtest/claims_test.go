@@ -158,6 +158,25 @@ func TestClaims_InterruptedStart(t *testing.T) {
 	}
 }
 
+// A node without quorum probes for services that may have arrived. That must not make an earlier live migration look unfinished, which
+// would have the service restarted again and again.
+func TestClaims_ProbesWithoutQuorumKeepMigrationsFinished(t *testing.T) {
+	withPowerSwitch(t, 3, func(w *world) {
+		for range 2 {
+			w.operator.ban("vm", w.holder("vm").name, true)
+			w.run(w.now + 5*time.Second)
+		}
+		w.power.refuse = true
+		w.cutFor(15*time.Second, w.allPaths())
+		w.run(w.now + 30*time.Second)
+		w.power.refuse = false
+		w.run(w.now + 20*time.Second)
+		w.untouched = true
+		w.run(w.now + 15*time.Second)
+		w.untouched = false
+	})
+}
+
 // The target of a live migration is cut off before it hears of the migration. It finds the service by itself and stops it.
 func TestClaims_TargetIsCutOff(t *testing.T) {
 	withPowerSwitch(t, 5, func(w *world) {

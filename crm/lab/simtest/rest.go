@@ -70,6 +70,9 @@ func (w *world) tellStatus() {
 			}
 		}
 	}
+	for _, c := range s.Claims {
+		w.tell("document: claim %+v", *c)
+	}
 	for _, p := range s.Pending {
 		w.tell("document: pending %+v %s on %s", p.ID, p.Key, p.Node)
 	}

@@ -48,12 +48,16 @@ func (a *arrivals) forget(s *command.State, node string, now time.Duration) *com
 }
 
 // repeatsProbe reports whether the result of a probe without quorum only says again what the last result of its resource in the
-// outbox says. Such a result is not kept, since the probes of arrivals go on for as long as the node has no quorum.
+// outbox says, or else the history. Such a result is not kept: the probes of arrivals go on for as long as the node has no quorum, and
+// in the history each would take the place of the stop that tells how a live migration ended.
 func (m *Member) repeatsProbe(r *command.Result) bool {
 	for _, last := range slices.Backward(m.outbox) {
 		if last.Local != nil && last.Local.Resource == r.Local.Resource {
 			return r.Local.Task == "monitor" && last.Local.Task == "monitor" && last.RC == r.RC && last.Status == r.Status
 		}
 	}
-	return false
+	id, own := r.Local.Resource, m.state.Member(m.cfg.Node)
+	known := own != nil && own.Incarnation == m.cfg.Incarnation && m.state.Document.Status.Node(m.cfg.Node).Resource(id) != nil
+	nothing := r.Local.Task == "monitor" && r.Status == command.StatusDone && r.RC == notRunning
+	return known && nothing && slices.Contains(m.arrivals.resources, id) && !m.state.Claim(id, m.cfg.Node).Holds()
 }

@@ -211,6 +211,11 @@ func blockedBy(c *model.Cluster, r *model.Resource) string {
 		return fmt.Sprintf(`the cluster leaves it alone, as its %s on %s failed: %s (%s); repair it, then "crm resource cleanup %s"`,
 			f.Op.Operation, f.Node.Name, unpack.ExitText(f.Op.RC), why, r.ConfigID)
 	}
+	for _, n := range r.Active {
+		if !n.Online && !c.Options.FencingEnabled {
+			return fmt.Sprintf(`it may still run on %s, which is offline, and fencing is off; start that node, or confirm with "crm node clearstate %[1]s" that nothing runs there`, n.Name)
+		}
+	}
 	return fmt.Sprintf(`the cluster leaves it alone, as an operation failed that it may not recover from (on-fail=block); repair it, then "crm resource cleanup %s"`, r.ConfigID)
 }
 

@@ -19,6 +19,9 @@ type unaskedProbe struct {
 // unasked takes such a probe into account. The node can run nothing of the resource. Whether something runs there is not known, which is
 // no reason to fence it: the others wait (settleUnasked).
 func (x *entries) unasked(e *cib.HistoryOp) {
+	if x.r.Role == model.RoleUnknown {
+		x.r.Role = model.RoleStopped // so that it is not probed again and again; the node does that when it can
+	}
 	x.u.failedOp(x.n, x.r, e)
 	x.u.score(unit(x.r), x.n, model.MinInfinity, x.origin(e))
 	x.u.unaskedProbes = append(x.u.unaskedProbes, unaskedProbe{x.r, e, x.n})

@@ -157,18 +157,20 @@ func (n *State) claimMonitored(p *Pending, r *Result, out *Outcome) {
 		} else {
 			c.State, c.Promoted = ClaimActive, found == foundPromoted
 		}
-		c.Source, c.Call = "", r.CallID
+		c.Source, c.Reason, c.Call = "", "", r.CallID
 		c.Found = c.Found || !started
 		n.setClaim(c, out)
 	case found == foundNothing && started && old.State != ClaimActive, probe && found == foundUnusable && started:
 		c.State = ClaimNeedsStop
 		n.setClaim(c, out)
 	case found == foundNothing, probe && found == foundUnusable:
-		if old.Holds() {
+		if old.Holds() && (probe || old.State != ClaimUnprobed) { // a node that cannot probe answers a monitor without its agent
 			n.dropClaim(p.Resource, p.Node, out)
 		}
-	case probe && found == foundUnprobed && !started && (old == nil || old.Holds()):
-		c.State, c.Promoted, c.Reason = ClaimUnprobed, true, r.ExitReason
+	case probe && found == foundUnprobed && (old == nil || old.Holds()):
+		if c.Reason = r.ExitReason; !started {
+			c.State, c.Promoted = ClaimUnprobed, true
+		}
 		n.setClaim(c, out)
 	}
 }

@@ -30,7 +30,7 @@ type Claim struct {
 	Provider string `cbor:"8,keyasint,omitempty"`
 	Type     string `cbor:"9,keyasint,omitempty"`
 	Digest   string `cbor:"10,keyasint,omitempty"`
-	// Reason says why the node could not probe the resource. Only a claim in the state ClaimUnprobed has one.
+	// Reason says why the node could not probe the resource, if that is so.
 	Reason string `cbor:"11,keyasint,omitempty"`
 	// Found says that a probe has found the resource, and the cluster has not started it.
 	Found bool `cbor:"12,keyasint,omitempty"`
@@ -213,6 +213,7 @@ type historyState struct {
 	active   bool // it may be active, which it may also be after a failure
 	promoted bool
 	failed   bool   // the newest operation has failed, so that a decision recovers the resource
+	unprobed bool   // the last probe could not be made, and nothing was done since
 	call     int64  // the highest call id
 	digest   string // of the parameters with which it runs
 }
@@ -236,7 +237,11 @@ func readHistory(h *cib.ResourceHistory) (known historyState) {
 		}
 		done := op.Status == StatusDone
 		probe := op.Operation == "monitor" && op.Interval == 0
-		switch found := monitorFinding(op.Status, op.RC); {
+		found := monitorFinding(op.Status, op.RC)
+		if op.Interval == 0 {
+			known.unprobed = probe && found == foundUnprobed
+		}
+		switch {
 		case op.Operation == "stop" && done && op.RC == rcOK,
 			op.Operation == "monitor" && found == foundNothing,
 			probe && (found == foundUnusable || found == foundUnprobed):

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
 )
 
 // claimLab is a cluster of alpha, beta and gamma with the resource db, on which a test runs single operations.
@@ -229,6 +231,26 @@ func TestClaims_Unprobed(t *testing.T) {
 	unprobed()
 	if got := l.s.ClaimedOn("gamma"); len(got) != 1 {
 		t.Errorf("after a boot gamma claims %v, want db", got)
+	}
+}
+
+// A probe that could not be made is not asked for again by each decision, whatever claim the node had before.
+func TestClaims_UnprobedSettles(t *testing.T) {
+	t.Parallel()
+	for _, started := range []bool{false, true} {
+		l := newClaimLab(t, FeatureLevel)
+		l.property("stonith-enabled", "false")
+		if started {
+			l.run("start", "gamma", 0)
+			l.refresh()
+		}
+		l.run("monitor", "alpha", 7)
+		l.run("monitor", "beta", 7)
+		l.end(l.begin("monitor", "gamma"), StatusNoSecrets, 1)
+		d, err := policy.Decide(policy.Input{Document: PolicyDocument(l.s, "alpha"), Now: time.Unix(2000, 0), Quorate: true})
+		if err != nil || len(d.Graph.Synapses) > 0 {
+			t.Errorf("started before: %v: Decide() = %+v, %v, want nothing to do", started, d.Graph.Synapses, err)
+		}
 	}
 }
 

@@ -56,6 +56,8 @@ func (s *State) UnsettledClaims() (list []UnsettledClaim) {
 			continue
 		case !online:
 			doubt = DoubtOffline
+		case known.unprobed:
+			doubt = DoubtUnprobed
 		case h == nil:
 		case c.State == ClaimNeedsStop:
 			doubt = DoubtNeedsStop

@@ -12,7 +12,7 @@ import (
 // source, migrate_from of the target. The arrival of an earlier one between the same nodes must not be taken for that of the present one, and
 // which entry is newer must not depend on the nodes' clocks. A migrate_to stays until both nodes have done something else since: the resource may be
 // on the target.
-func migrations(ed *cib.Editor) {
+func (s *State) migrations(ed *cib.Editor) {
 	before := ed.Document().Status
 	nodes := before.Nodes
 	for i := range nodes {
@@ -41,7 +41,7 @@ func migrations(ed *cib.Editor) {
 				case op.Operation == "migrate_from":
 					return op.CallID < last
 				}
-				return op.CallID < newest.CallID && over(&before, h.ID, &op, &newest)
+				return op.CallID < newest.CallID && (over(&before, h.ID, &op, &newest) || s.settled(h.ID, nodes[i].Name, op.MigrateTarget))
 			})
 			for x := range *ops {
 				if op := &(*ops)[x]; op.Operation == "migrate_to" && op.CallID >= 0 {
@@ -50,6 +50,13 @@ func migrations(ed *cib.Editor) {
 			}
 		}
 	}
+}
+
+// settled reports whether the claims say that nothing is left to do for a live migration: the resource is not on its source any more, and
+// the target has shown what became of it.
+func (s *State) settled(resource, source, target string) bool {
+	arrived := s.Claim(resource, target)
+	return s.Feature >= Level4 && !s.Claim(resource, source).Holds() && (!arrived.Holds() || arrived.Source != source)
 }
 
 // acts reports whether an entry is of an operation that changes whether a resource is active.

@@ -39,7 +39,7 @@ func TestMigrations_Clocks(t *testing.T) {
 			{ID: "1", Name: "n1", History: []cib.ResourceHistory{{ID: "vm", Operations: []cib.HistoryOp{op("migrate_to", "5", 2, 1000, 0), op("stop", tt.stop, 3, 1001, 0)}}}},
 			{ID: "2", Name: "n2", History: []cib.ResourceHistory{{ID: "vm", Operations: []cib.HistoryOp{tt.target}}}},
 		}}})
-		migrations(ed)
+		(&State{}).migrations(ed)
 		nodes := ed.Document().Status.Nodes
 		left := nodes[0].History[0].Operations
 		if got := left[0].Operation != "migrate_to"; got != tt.over {

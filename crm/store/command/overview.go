@@ -13,7 +13,8 @@ import (
 // of them. Of these only the agent, the meta-attributes and one operation are left. Whatever failed, moves or is under way is there whole.
 func (s *State) Overview() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: s.Members,
-		Revision: s.Revision, Transition: s.Transition, Pending: s.Pending, Fencing: s.Fencing, StatusRevision: s.StatusRevision, Links: s.Links}
+		Revision: s.Revision, Transition: s.Transition, Pending: s.Pending, Fencing: s.Fencing, StatusRevision: s.StatusRevision, Links: s.Links,
+		Removed: s.Removed, Untried: s.Untried}
 	if n := len(s.Changes); n > 0 {
 		last := *s.Changes[n-1]
 		last.Undo = nil

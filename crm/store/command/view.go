@@ -38,7 +38,7 @@ func PolicyDocument(s *State, leader string) *cib.Document {
 			MigrateSource: p.Attributes["CRM_meta_migrate_source"], MigrateTarget: p.Attributes["CRM_meta_migrate_target"],
 		})
 	}
-	migrations(ed)
+	s.migrations(ed)
 	s.awaited(ed)
 	s.describeRemoved(ed)
 	s.withoutConnections(ed)
@@ -189,7 +189,7 @@ func (s *State) Excerpt(resource, node string) *State {
 func (s *State) Status() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: slices.Clone(s.Members),
 		Revision: s.Revision, Transition: s.Transition, StatusRevision: s.StatusRevision, Links: s.Links, Document: StatusDocument(s.Document),
-		Claims: s.Claims}
+		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried}
 	for i := range out.Members {
 		out.Members[i].Key, out.Members[i].Seal = nil, nil
 	}
