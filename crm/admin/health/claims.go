@@ -59,7 +59,7 @@ func unprobedNotice(node string, claims []*command.Claim) notice {
 	id, _, _ := strings.Cut(resources[0], ":")
 	return notice{Level: levelAct, Node: node, Resource: id,
 		What: fmt.Sprintf("%s may still run on %s, which cannot probe it (%s)", admin.Some(resources), node, claims[0].Reason),
-		Does: "It continues where it runs, but is neither started nor promoted on another node. " +
+		Does: "It may continue or be restarted where it ran, and is neither started nor promoted on another node. " +
 			"If it is down for that and " + node + " goes offline, that node is fenced.",
 		Do: fmt.Sprintf("Fix that on %s. If it does not run there, confirm that instead: crm resource clearstate %s %[1]s", node, id)}
 }

@@ -175,6 +175,16 @@ func (n *State) claimMonitored(p *Pending, r *Result, out *Outcome) {
 	}
 }
 
+// forgetFormerPlaces is called when a node turns out to be unable to probe a resource. The resource may then be restarted only where
+// it is active now. The history tells such a node by its starts and stops, so it is erased where the resource ran earlier.
+func (n *State) forgetFormerPlaces(ed *cib.Editor, resource string) {
+	for _, st := range ed.Document().Status.Nodes {
+		if lastAct(st.Resource(resource)) != nil && !n.Claim(resource, st.Name).Holds() {
+			ed.DeleteHistory(ed.Node(st.Name, st.ID), resource)
+		}
+	}
+}
+
 // proves reports whether a result of the claim's node is newer than all that has made the claim.
 func (s *State) proves(r *Result, c *Claim) bool {
 	switch {

@@ -232,6 +232,9 @@ func TestClaims_Unprobed(t *testing.T) {
 	if got := l.s.ClaimedOn("gamma"); len(got) != 1 {
 		t.Errorf("after a boot gamma claims %v, want db", got)
 	}
+	if err := l.give(l.action("start", "alpha")); err == nil {
+		t.Error("db starts on alpha, where it had stopped before gamma booted")
+	}
 }
 
 // A probe that could not be made is not asked for again by each decision, whatever claim the node had before.

@@ -431,7 +431,11 @@ func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
 		n.probeNamesakes(ed, i, p)
 	}
 	r = n.confirmedResult(p, r)
+	claimed := n.Claim(p.Resource, p.Node).Holds()
 	n.claimResult(p, r, out)
+	if c := n.Claim(p.Resource, p.Node); !claimed && c.Holds() && c.State == ClaimUnprobed {
+		n.forgetFormerPlaces(ed, p.Resource)
+	}
 	if r.Status == StatusCancelled {
 		return
 	}

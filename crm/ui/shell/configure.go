@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibtoml"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/status"
+	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )
 
@@ -457,7 +458,7 @@ func (s *Shell) cmdDelete(c *call) error {
 		return s.edit(c.ctx, func(w *workArea) error {
 			if !force {
 				for _, id := range ids {
-					if node := activeOn(w.base.Doc, id); node != "" {
+					if node := activeOn(w.base, id); node != "" {
 						return hint(fmt.Errorf("resource %s runs on %s", id, node), "stop it first (crm -w resource stop %s), or delete --force", id)
 					}
 				}
@@ -484,7 +485,15 @@ func (s *Shell) cmdDelete(c *call) error {
 }
 
 // activeOn returns a node whose history says that the resource runs there; "" = none.
-func activeOn(doc *cib.Document, id string) string {
+func activeOn(base *editor.Snapshot, id string) string {
+	doc := base.Doc
+	if base.State != nil {
+		for _, c := range base.State.UnsettledClaims() {
+			if name, _, _ := strings.Cut(c.Resource, ":"); name == id && c.Doubt == command.DoubtOffline {
+				return c.Node // which stopped and left it running
+			}
+		}
+	}
 	r, _, ok := cibcrm.Find(&doc.Config, id)
 	if !ok || r.Kind != cib.Primitive {
 		return ""
@@ -524,7 +533,7 @@ func (s *Shell) cmdRename(c *call) error {
 		return err
 	}
 	return s.edit(c.ctx, func(w *workArea) error {
-		if node := activeOn(w.base.Doc, c.args[0]); node != "" && !s.opts.force {
+		if node := activeOn(w.base, c.args[0]); node != "" && !s.opts.force {
 			return hint(fmt.Errorf("resource %s runs on %s: it cannot be renamed now", c.args[0], node), "crm resource stop %s", c.args[0])
 		}
 		out, err := cib.Rename(w.doc, c.args[0], c.args[1])
