@@ -29,6 +29,10 @@ func TestStores(t *testing.T) {
 		switch {
 		case r.Header.Get("X-Vault-Token")+r.Header.Get("X-Consul-Token") != "good":
 			http.Error(w, "CANARY", http.StatusForbidden)
+		case r.URL.Path == "/v1/kv/loop":
+			http.Redirect(w, r, "/v1/kv/loop", http.StatusTemporaryRedirect)
+		case r.URL.Path == "/v1/kv/plain":
+			http.Redirect(w, r, "http://"+r.Host+"/v1/old/db", http.StatusTemporaryRedirect)
 		case r.URL.Path == "/v1/kv/moved":
 			http.Redirect(w, r, "/v1/old/db", http.StatusTemporaryRedirect)
 		case !found:
@@ -51,6 +55,9 @@ func TestStores(t *testing.T) {
 	expect(t, Request{good, "consul", "app/a?b", ""}, "CANARY", "")
 	expect(t, Request{good, "consul", "app/a?b", "x"}, "", "no field")
 	expect(t, Request{good, "consul", "../old/db", ""}, "", `no ".."`)
+	expect(t, Request{good, "vault", "kv/moved", "pw"}, "one", "")
+	expect(t, Request{good, "vault", "kv/loop", "pw"}, "", "307")
+	expect(t, Request{good, "vault", "kv/plain", "pw"}, "", "307")
 	expect(t, Request{good, "consul", "moved", ""}, "", "307")
 	expect(t, Request{good, "consul", "huge", ""}, "", "more than")
 	expect(t, Request{Source{Address: server.URL, CA: good.CA}, "consul", "x", ""}, "", "the token")

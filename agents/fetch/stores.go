@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"os"
 	"strings"
@@ -83,7 +84,22 @@ func field(body []byte, names ...string) (string, error) {
 	return text, nil
 }
 
-// get asks for a path below /v1. It uses no proxy and follows no redirection: the token is for this server alone.
+// redirected returns where a standby node of Vault sends a request: to the active one, with 307. The token goes there, too,
+// so it must be as well protected as on the first way. nil = the answer is not to be followed.
+func (r *Request) redirected(resp *http.Response) *url.URL {
+	to, err := resp.Location()
+	if r.Kind != "vault" || resp.StatusCode != http.StatusTemporaryRedirect || err != nil {
+		return nil
+	}
+	address, err := netip.ParseAddr(to.Hostname())
+	local := to.Hostname() == "localhost" || err == nil && address.IsLoopback()
+	if to.Scheme == "https" || to.Scheme == resp.Request.URL.Scheme && local {
+		return to
+	}
+	return nil
+}
+
+// get asks for a path below /v1. It uses no proxy, and follows one redirection at most.
 func (r *Request) get(ctx context.Context, path, query string) ([]byte, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if r.CA != "" {
@@ -104,7 +120,16 @@ func (r *Request) get(ctx context.Context, path, query string) ([]byte, error) {
 			req.Header.Set("X-"+r.Kind+"-"+name, value)
 		}
 	}
-	resp, err := (&http.Transport{TLSClientConfig: config, DisableKeepAlives: true}).RoundTrip(req)
+	transport := &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
+	resp, err := transport.RoundTrip(req)
+	if err == nil {
+		if to := r.redirected(resp); to != nil {
+			_ = resp.Body.Close() // nothing of it is needed
+			req = req.Clone(ctx)
+			req.URL, req.Host = to, to.Host
+			resp, err = transport.RoundTrip(req)
+		}
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, fmt.Errorf("%s gave no answer within %v", r.Address, Timeout)
 	} else if err != nil {

@@ -79,3 +79,22 @@ func TestMayStart(t *testing.T) {
 		}
 	}
 }
+
+// A resource that demands a profile starts under that one alone.
+func TestProfile_Demanded(t *testing.T) {
+	for have, starts := range map[string]bool{"": false, "other": false, "web": true} {
+		l := newLab(t)
+		l.r.cfg.Profile = func(agents.Ref, string) *agents.Profile {
+			if have == "" {
+				return nil
+			}
+			return &agents.Profile{Name: have}
+		}
+		for _, op := range []agents.Operation{agents.OpMonitor, agents.OpStart} {
+			res := l.ask(op, addr("10.0.0.1"), func(r *agents.Request) { r.Meta = map[string]string{"agent_profile": "web"} })
+			if res.Unable == starts || !starts && !strings.Contains(res.Reason, "by the profile web") {
+				t.Errorf("%s with the profile %q: %s", op, have, res.Describe())
+			}
+		}
+	}
+}

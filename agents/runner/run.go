@@ -118,7 +118,7 @@ func (r *Runner) runAsked(ctx context.Context, req agents.Request, d *started) a
 		now.Secrets[name] = secret.Reveal()
 	}
 	if req.Operation == agents.OpStart || req.Operation == agents.OpMigrateFrom {
-		if err := r.cfg.MayStart(now.Agent, program); err != nil {
+		if err := r.mayStart(&req, now.Agent, program); err != nil {
 			return r.unable(req, d, agents.Refused(req, agents.StatusNotInstalled, agents.RCNotInstalled, err.Error()))
 		}
 		if err := r.cfg.Started.put(req.Resource, now, program); err != nil {
@@ -146,13 +146,18 @@ func (r *Runner) runAsked(ctx context.Context, req agents.Request, d *started) a
 	case res.Ended(&req):
 		r.forget(req.Resource)
 		// Said with the probe already, so that the service is not stopped elsewhere to come here.
-		if err := r.cfg.MayStart(now.Agent, program); err != nil && req.Probe() {
+		if err := r.mayStart(&req, now.Agent, program); err != nil && req.Probe() {
 			return r.unable(req, nil, agents.Refused(req, agents.StatusNotInstalled, agents.RCNotInstalled, err.Error()))
 		}
 	case req.Operation == agents.OpStop && r.cfg.Started != nil && d == nil:
 		res.Reason = agents.CleanLine(agents.NeverStarted+cmp.Or(res.Reason, "the agent can neither tell whether it runs nor stop it"), agents.MaxReason)
 	}
 	return res
+}
+
+// mayStart says why a resource may not be started on this node; nil = it may.
+func (r *Runner) mayStart(req *agents.Request, agent agents.Ref, program subprocess.Program) error {
+	return cmp.Or(r.cfg.MayStart(agent, program), req.CheckProfile(r.cfg.Profile(agent, req.Resource)))
 }
 
 // forget drops the record of a resource that is not active any more.
@@ -203,7 +208,7 @@ func (r *Runner) able(ctx context.Context, req agents.Request) error {
 	if f, ok := class.(finder); ok {
 		agent, program, err := f.Find(ctx, req.Agent)
 		if err == nil {
-			err = r.cfg.MayStart(agent, program)
+			err = r.mayStart(&req, agent, program)
 		}
 		if err != nil {
 			return err

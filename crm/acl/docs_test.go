@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,6 +49,16 @@ func TestManual(t *testing.T) {
 		}
 	}
 	_, practices, _ := strings.Cut(text, "## What is tested")
+	limits, err := os.ReadFile("../../docs/limits.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	practices += string(limits)
+	for _, name := range slices.Concat(ContainedMeta, ContainedOperation) {
+		if !strings.Contains(text, "`"+name+"`") {
+			t.Errorf("%s does not list the option %s", path, name)
+		}
+	}
 	var tests strings.Builder
 	if err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, "_test.go") {

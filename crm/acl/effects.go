@@ -363,6 +363,9 @@ func (x *effects) constraint(before, after *cib.Constraint) {
 		}
 		x.need(verb, e.within(id), "the constraint "+k.ID+" is about it")
 	}
+	if before != nil && before.Pattern != "" || k.Pattern != "" {
+		x.need(ConfigWrite, nil, "the pattern of "+k.ID+" may mean any resource")
+	}
 	if after != nil && after.Kind == cib.Ticket && oneOf(after.LossPolicy, "fence") {
 		x.need(FenceRequest, nil, "loss-policy=fence of "+k.ID+" has nodes fenced")
 	}

@@ -38,7 +38,7 @@ const teams = `<cib validate-with="pacemaker-3.9"><configuration>
 <rsc_defaults><meta_attributes id="rd">{default}</meta_attributes></rsc_defaults><op_defaults><meta_attributes id="od">{op default}</meta_attributes></op_defaults>
 </configuration></cib>`
 
-const teamRoles = `role web allow admin on:web-* allow agent:configure on:ocf:heartbeat:Dummy allow agent:configure on:template:* allow agent:configure on:backup:web-*
+const teamRoles = `role web allow admin on:web-* allow config:write on:con* allow agent:configure on:ocf:heartbeat:Dummy allow agent:configure on:template:* allow agent:configure on:backup:web-*
 role wider allow fence:request allow node:standby allow secret:refer allow agent:configure
 role stopper allow resource:stop on:web-*
 role starter allow resource:start on:web-*
@@ -138,6 +138,7 @@ func TestAuthorize_Effects(t *testing.T) {
 		{"a foreign password in the open", nil, at{"param", `<nvpair id-ref="db-pw" name="state"/>`}, ""},
 		{"one that only the agent knows of", nil, at{"param", `<nvpair id-ref="db-pin" name="state"/>`}, ""},
 		{"the token of a node", nil, at{"param", `<nvpair id-ref="na-token" name="state"/>`}, ""},
+		{"a password of its own in the open", at{"param", nv("passwd", "x")}, at{"param", nv("passwd", "x") + `<nvpair id-ref="new-passwd" name="again"/>`}, "web wider"},
 		{"a right guess at it", nil, at{"param", nv("state", "open")}, "web wider"},
 		{"a foreign value that is no secret", nil, at{"param", `<nvpair id-ref="db-port"/>`}, "web wider"},
 
@@ -145,6 +146,7 @@ func TestAuthorize_Effects(t *testing.T) {
 		{"a template that another resource uses", nil, at{"lent template", nv("state", "/x")}, ""},
 		{"a template that only a location names", nil, at{"resource", `<primitive id="web-3" template="plain-t"/>`}, "web wider"},
 		{"a template that another resource waits for", nil, at{"resource", `<primitive id="web-3" template="ordered-t"/>`}, ""},
+		{"a pattern", nil, at{"constraint", `<rsc_location id="x" rsc-pattern="db" node="alpha" score="-INFINITY"/>`}, ""},
 		{"a tag of foreign resources", nil, at{"constraint", `<rsc_location id="x" rsc="web-tag" node="alpha" score="-INFINITY"/>`}, ""},
 		{"a constraint on a template of foreign resources", nil, at{"constraint", `<rsc_location id="x" rsc="web-t" node="alpha" score="-INFINITY"/>`}, ""},
 		{"a foreign set in a constraint", nil, at{"constraint", `<rsc_order id="x"><resource_set id="s"><resource_ref id="web-1"/></resource_set><resource_set id-ref="foreign-set"/></rsc_order>`}, ""},

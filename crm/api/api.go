@@ -58,6 +58,7 @@ const (
 	PathAudits   = "/v1/audit"
 	PathDump     = "/v1/dump"
 	PathBuilds   = "/v1/builds"
+	PathMachines = "/v1/machines"
 	PathSecrets  = "/v1/secrets/check"
 	PathDrill    = "/v1/drill"
 )
@@ -81,6 +82,7 @@ var Endpoints = []Endpoint{
 	{"POST", PathAudits, acl.AuditRead, "the audit logs of all nodes that can be reached: records, or whether each is whole"},
 	{"POST", PathDump, acl.AgentRun, "the data of an active resource, which a program in backup.d writes on its node, piece by piece and encrypted for the readers of backups"},
 	{"GET", PathBuilds, acl.ConfigRead, "the version of each node, and the modules that its programs are made of"},
+	{"GET", PathMachines, acl.ConfigRead, "what each node knows of its machine: open keys, its last backup and forwarding; ?files=1 with its settings, for root"},
 	{"GET", PathSecrets, acl.SecretWrite, "which nodes can resolve the references to secrets that the configuration has; no values"},
 	{"POST", PathDrill, acl.FenceRequest, "have nodes lose links for a time, as if cables were pulled out; without a time they are put back"},
 	{"GET", PathRevision, acl.ConfigRead, "the configuration as it was after a change, ?index="},

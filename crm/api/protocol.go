@@ -73,7 +73,7 @@ var Routes = []Route{
 		Query: []Parameter{{"after", "id of the last event that was seen: begin behind it"}, {"kind", "only these kinds, with commas between them"}, {"node", "only of this node"}, {"resource", "only of this resource, or of what is in this group or clone"}},
 		Out:   Event{}, Media: EventStream},
 	{Endpoint: Endpoint{"GET", PathClients, acl.StatusRead, "The clients that follow events or messages, on all nodes."}, Out: []Client{}},
-	{Endpoint: Endpoint{"GET", PathMessages, "", "Signs the caller on under a name, until it goes, and streams the messages to that name as events of the kind message. A first event client confirms it."},
+	{Endpoint: Endpoint{"GET", PathMessages, "", "Signs the caller on under a name, until it goes, and streams the messages to that name as events of the kind message. The first event has the kind client, and as its data the caller as /v2/clients lists it: from then on no message is missed."},
 		Query: []Parameter{{"name", "of the client; needs client:name for it"}}, Out: Message{}, Media: EventStream},
 	{Endpoint: Endpoint{"POST", PathMessages, "", "Sends messages to all clients of a name, on all nodes or one, and answers when each node has said how many took them."}, In: Send{}, Out: Delivery{}},
 	{Endpoint: Endpoint{"GET", PathDefinition, acl.ConfigRead, "The configuration."}, Query: []Parameter{{"form", "xml as Pacemaker writes it (default), or toml"}}, Media: XML},
@@ -239,6 +239,8 @@ type Certificate struct {
 	Issued  time.Time `json:"issued"`
 	Expires time.Time `json:"expires"`
 	By      string    `json:"by"` // who had it issued
+	// Renew is "soon" if it is of the authority before the present one, which the next rotation drops, and "now" if of a dropped one.
+	Renew string `json:"renew,omitempty"`
 }
 
 // CertificateRequest asks for a certificate of a client on another machine.
@@ -299,7 +301,7 @@ var ErrorCodes = []ErrorCode{
 	{CodeConflict, 409, "somebody changed the same object meanwhile", "fetch it, and make the change again"},
 	{CodeState, 409, "it does not fit the present state of the node or cluster", `mend what the message names; "crm cluster status" shows the state`},
 	{CodeRefused, 422, "the cluster refused the change, and nothing was changed", "correct what the message names"},
-	{CodeBusy, 429, "the caller, or all users together, have too many connections open", "close some"},
+	{CodeBusy, 429, "the caller, or all users together, have too many connections or streams open", "close some"},
 	{CodeInternal, 500, "a fault of the daemon", "its log has more; please report it"},
 	{CodeNoQuorum, 503, "there is no leader with quorum", `look at "crm cluster status": are enough nodes up and connected?`},
 	{CodeUnknown, 504, "no answer in time: the change may still take effect", "look whether it did before you repeat it"},

@@ -140,3 +140,32 @@ func TestQueue_NothingIsLostInSilence(t *testing.T) {
 		t.Errorf("the log has %v, %v; %d were dropped and it says %d; want %s", got, err, total, report.Dropped, want)
 	}
 }
+
+// Bytes between two records pass only with a record behind them that names their file, place and digest.
+func TestVerify_TornTailIsExplained(t *testing.T) {
+	const torn = "{\"half\n"
+	for wrong, value := range map[string]any{"": nil, "file": "other", "offset": 1, "bytes": 0, "sha256": lineHash([]byte("other"))} {
+		l := logOf(t)
+		data := map[string]any{"file": l.name, "offset": l.size, "bytes": len(torn), "sha256": lineHash([]byte(torn))}
+		if wrong != "" {
+			data[wrong] = value
+		}
+		if _, err := l.file.Write([]byte(torn)); err != nil {
+			t.Fatal(err)
+		}
+		l.size += int64(len(torn))
+		if err := l.write(EventRecovered, data); err != nil {
+			t.Fatal(err)
+		}
+		if report, err := Verify(l.Dir(), Expect{}); (err == nil) != (wrong == "") || err == nil && (report.Recovered != 1 || report.First.Seq != 1) {
+			t.Errorf("with a wrong %q: %+v, %v", wrong, report, err)
+		}
+	}
+}
+
+func TestVerify_DroppedSince(t *testing.T) {
+	l := logOf(t, timed{1, EventDropped, map[string]any{"count": 1}}, timed{9, EventDropped, map[string]any{"count": 2}}, timed{9, "anomaly", map[string]any{"count": 4}})
+	if report, err := Verify(l.Dir(), Expect{Since: second(5)}); err != nil || report.Dropped != 2 {
+		t.Errorf("Verify() = %+v, %v, want 2 dropped", report, err)
+	}
+}

@@ -103,7 +103,7 @@ func ask(dir string, q Query, expect Expect) (*Answer, error) {
 	if q.Known.Seq > 0 {
 		expect.Heads = []Head{q.Known}
 	}
-	expect.Due = q.Due
+	expect.Due, expect.Since = q.Due, q.Since
 	size := 0
 	list := func(r Record) error {
 		if q.Verify || !q.Matches(&r) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 )
 
 // EventLost says that a log lacks a record that others know.
@@ -47,6 +48,8 @@ type Expect struct {
 	Copy bool
 	// Due is what the log must have records of.
 	Due []Due
+	// Since is the time from which on dropped records are counted.
+	Since time.Time
 }
 
 // Report tells what a log that is as it was written holds.
@@ -239,7 +242,7 @@ func (v *verifier) line(line []byte, whole bool) error {
 	}
 	v.pruned.look(&r)
 	v.dues.look(&r)
-	if r.event == EventDropped {
+	if r.event == EventDropped && !r.time.Before(v.expect.Since) {
 		v.report.Dropped += uint64(max(r.number("count"), 0))
 	}
 	head := Head{r.node, r.seq, lineHash(line)}

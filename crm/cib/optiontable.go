@@ -94,6 +94,9 @@ func propertyOptions() []Option {
 	}
 }
 
+// ProfileMeta is the meta-attribute by which a resource demands a profile.
+const ProfileMeta = "agent-profile"
+
 // metaOptions are the meta-attributes of resources (docs/policy/inputs.md 6.2).
 func metaOptions() []Option {
 	return []Option{
@@ -117,6 +120,7 @@ func metaOptions() []Option {
 		{Name: "remote-connect-timeout", Type: TypeTimeout, Default: "60s", Help: "How long connecting to the guest node may take."},
 		{Name: "remote-allow-migrate", Type: TypeBoolean, Default: "true", Help: "Whether the connection of the guest node may be migrated."},
 		{Name: "container", Type: TypeText, Help: "Resource inside which this one runs."},
+		{Name: ProfileMeta, Type: TypeText, Help: "Profile of quorated.toml that must confine the agent: a node on which another one or none does, does not start the resource."},
 		{Name: "backup", Type: TypeText, Help: "Program in /etc/quorate/backup.d that writes the data of the resource for \"crm backup create\", on the node where the resource runs."},
 
 		{Name: "notify", Type: TypeBoolean, Default: "false", Help: "Clones: whether instances are told before and after others are started or stopped."},

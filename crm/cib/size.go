@@ -22,6 +22,9 @@ const (
 	settingBytes = 64
 	// MaxRelations bounds the pairs of resources, and of a resource and a condition, that constraints stand for.
 	MaxRelations = 500_000
+	// MaxSiblings bounds the squares of the sizes of all clones, groups and bundles, with which the time of a decision
+	// grows. A member of a group costs as much as two instances of a clone, and a replica as much as five.
+	MaxSiblings = 25_000_000
 
 	// MaxCloneInstances and MaxReplicas are the most that a decision makes of one clone and of one bundle.
 	MaxCloneInstances = 2000
@@ -45,7 +48,7 @@ type meter struct {
 	c       *Configuration
 	problem *Problem
 
-	instances, settings, relations int
+	instances, settings, relations, siblings int
 
 	what, id  string               // the object that is being counted
 	pos       Pos                  // and its place
@@ -162,11 +165,19 @@ func (m *meter) resource(r *Resource, times, inherited, depth int) {
 		m.members[t.ID]++
 		m.own(t, times)
 	}
+	square := func(n int) {
+		m.add(&m.siblings, n*n, times, MaxSiblings, "pairs within clones, groups and bundles")
+	}
 	switch r.Kind {
+	case Group:
+		square(2 * len(r.Members))
 	case Clone:
-		times *= m.cloneInstances(r)
+		n := m.cloneInstances(r)
+		square(n)
+		times *= n
 	case Bundle:
 		const parts = 3 // the address, the container and the connection of a replica
+		square(5 * replicas(r.Bundle))
 		times *= replicas(r.Bundle)
 		m.add(&m.instances, parts, times, MaxInstances, "instances of resources")
 		if b := r.Bundle; b != nil {

@@ -1,6 +1,7 @@
 package cib_test
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/cibtoml"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy"
 )
@@ -70,10 +73,12 @@ func TestCheckSize(t *testing.T) {
 		{"what members inherit", `<group id="g"><instance_attributes id="big">` + pairs + `</instance_attributes>` + many + `</group>`, "", "settings"},
 		{"operations that all add to", `<primitive id="s"` + agent + `><operations id="big">` + times(1000, `<op id="o#" name="monitor" interval="#s"/>`) + `</operations></primitive>` +
 			times(2000, `<primitive id="q#"`+agent+`><operations id-ref="big"><op id="qo#" name="start" interval="0"/></operations></primitive>`), "", "too many resources add"},
-		{"a clone of a large group", clone("c", "2000", `<group id="g">`+many+`</group>`), "", "instances"},
-		{"many large clones", times(30, clone("c#", "INFINITY", `<primitive id="q#"`+agent+`/>`)), "", "instances"},
+		{"a clone of a large group", clone("c", "2000", `<group id="g">`+times(30, `<primitive id="q#"`+agent+`/>`)+`</group>`), "", "instances"},
+		{"a huge group", `<group id="g">` + times(2600, `<primitive id="q#"`+agent+`/>`) + `</group>`, "", "pairs within"},
+		{"many large clones", times(30, clone("c#", "INFINITY", `<primitive id="q#"`+agent+`/>`)), "", "pairs within"},
 		{"many small clones", times(1000, clone("c#", "2", `<primitive id="q#"`+agent+`/>`)), "", ""},
-		{"many large bundles", times(20, `<bundle id="b#"><podman image="i" replicas="1000"/></bundle>`), "", "instances"},
+		{"many large bundles", times(20, `<bundle id="b#"><podman image="i" replicas="1000"/></bundle>`), "", "pairs within"},
+		{"many bundles", times(1000, `<bundle id="b#"><podman image="i" replicas="20"/></bundle>`), "", "instances"},
 		{"a tag after a tag", many, `<constraints><rsc_order id="k"><resource_set id="s1"><resource_ref id="all"/></resource_set><resource_set id="s2"><resource_ref id="all"/></resource_set></rsc_order></constraints>` + tag, "pairs"},
 		{"locations of a tag", many, `<constraints>` + times(500, `<rsc_location id="l#" rsc="all" node="a" score="1"/>`) + `</constraints>` + tag, "pairs"},
 		{"patterns", many, `<constraints>` + times(500, `<rsc_location id="l#" rsc-pattern="." node="a" score="1"/>`) + `</constraints>`, "pairs"},
@@ -102,5 +107,42 @@ func TestResolve_SharedRules(t *testing.T) {
 	})
 	if used > 16<<20 {
 		t.Errorf("%d bytes were allocated", used)
+	}
+}
+
+// Each form refuses a text past its limits, in memory that is a small multiple of the text.
+func TestLimits_Texts(t *testing.T) {
+	crm := func(text string) error {
+		_, errs := cibcrm.Parse(text)
+		if len(errs) == 0 {
+			return nil
+		}
+		return errs[0]
+	}
+	toml := func(text string) error { _, err := cibtoml.Read([]byte(text), cibtoml.Options{}); return err }
+	xml := func(text string) error {
+		doc, _, err := cibxml.Read([]byte(`<cib><configuration><resources>` + text + `</resources></configuration></cib>`))
+		if err == nil && cib.FirstError(doc) != nil {
+			err = errors.New(cib.FirstError(doc).Text)
+		}
+		return err
+	}
+	for _, row := range []struct {
+		read       func(string) error
+		text, want string
+	}{
+		{crm, strings.Repeat("#", 32<<20+1), "at most"},
+		{crm, "primitive p Dummy" + strings.Repeat(" a=b", 1<<16), "65536"},
+		{toml, strings.Repeat("#", 64<<20+1), "at most"},
+		{toml, "a = " + strings.Repeat("[", 100_000), "32"},
+		{xml, strings.Repeat("<group>", 100_000), "200"},
+		{xml, `<primitive id="p" description="` + strings.Repeat("x", 1<<20+1) + `"/>`, "1048576"},
+		{xml, `<primitive id="` + strings.Repeat("x", 257) + `"` + agent + `/>`, "256"},
+	} {
+		var err error
+		used := allocated(func() { err = row.read(row.text) })
+		if err == nil || !strings.Contains(err.Error(), row.want) || used > 32<<20+2*uint64(len(row.text)) {
+			t.Errorf("%.30q: %.200v after %d bytes were allocated, want %q", row.text, err, used, row.want)
+		}
 	}
 }

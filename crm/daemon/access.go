@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/rand"
@@ -103,8 +104,19 @@ func (s *shownToClients) get() (*tls.Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Clients that got their certificate before the CA was replaced know the old one, which has signed the new one.
+	chain := [][]byte{der}
+	cas, err := keyring.ParseCAs(id.CAs)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range cas {
+		if bytes.Equal(c.RawSubject, leaf.RawIssuer) && !bytes.Equal(c.RawSubject, c.RawIssuer) {
+			chain = append(chain, c.Raw)
+		}
+	}
 	s.by = ca
-	s.cert, s.renew = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: id.Key, Leaf: leaf}, keyring.RenewAt(leaf)
+	s.cert, s.renew = &tls.Certificate{Certificate: chain, PrivateKey: id.Key, Leaf: leaf}, keyring.RenewAt(leaf)
 	if ca == nil {
 		s.renew = now.Add(authority.RoundTime) // it may come to vote, and is renewed elsewhere
 	}

@@ -100,7 +100,12 @@ func TestLive_Remote(t *testing.T) {
 		list, err := m.client().Audits(ctx, audit.Query{Event: "denied", Last: 1})
 		return err == nil && strings.Contains(strings.Join(list[0].Lines, ""), `"reason":"it was revoked"`)
 	})
-	// After the authority was replaced, while the daemon runs, certificates come with the new one.
+	// After the authority was replaced, while the daemon runs, certificates come with the new one, and older ones still work.
+	reply, err = m.client().Certify(ctx, api.CertificateRequest{Name: "joe", Days: 1})
+	must(t, err)
+	must(t, os.WriteFile(file, []byte(reply.PEM), 0o600))
+	before, err := remote.Dialer(at, file)
+	must(t, err)
 	_, err = m.client().Propose(ctx, &command.Entry{Kind: command.KindKeyRotate, KeyRotate: &command.KeyRotate{Authority: true}})
 	must(t, err)
 	for after := uint64(0); ; {
@@ -123,6 +128,9 @@ func TestLive_Remote(t *testing.T) {
 			t.Fatalf("with a certificate of the new authority: %v", err)
 		}
 		time.Sleep(5 * time.Millisecond) // the node takes it into use a moment later
+	}
+	if _, err := client.NewThrough(at, before).Cluster(ctx); err != nil {
+		t.Errorf("with a certificate of the authority before: %v", err)
 	}
 }
 

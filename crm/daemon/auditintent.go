@@ -59,7 +59,7 @@ func writeIntent(ctx context.Context, write intentWriter, data map[string]any, u
 func needsNoRecord(s *command.State, e *command.Entry) bool {
 	byRoot := e.Actor == "uid:0" || e.Who != nil && e.Who.Owner
 	switch e.Kind {
-	case command.KindAttributes, command.KindConfirmDown:
+	case command.KindAttributes, command.KindConfirmDown, command.KindConfirmStopped:
 		return true
 	case command.KindTickets:
 		return !slices.ContainsFunc(e.Tickets, func(t cib.TicketState) bool { return cib.IsTrue(t.Granted) && !cib.IsTrue(t.Standby) })

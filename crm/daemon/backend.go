@@ -219,6 +219,14 @@ func (b backend) Secrets(ctx context.Context) ([]api.SecretCheck, error) {
 	return d.requests.secrets(ctx)
 }
 
+func (b backend) Machines(ctx context.Context, files bool) ([]api.Machine, error) {
+	d, err := b.member()
+	if err != nil {
+		return nil, err
+	}
+	return d.requests.machines(ctx, files), nil
+}
+
 func (b backend) Builds(ctx context.Context) ([]api.Build, error) {
 	d, err := b.member()
 	if err != nil {

@@ -27,24 +27,9 @@ const caNotice = 180 * 24 * time.Hour
 // health fills in what the node says of its keys, its disk and the clocks, and warns of what is wrong with them.
 func (d *instance) health(out *api.Local, alerts []cib.Alert, now time.Time) {
 	h := &api.Health{Goroutines: runtime.NumGoroutine()}
-	var problem string
-	h.CertificateEnds, h.CertificateRenew, problem, h.Authority = d.authority.Validity()
+	h.CertificateEnds, h.CertificateRenew, _, h.Authority = d.authority.Validity()
 	warn := func(format string, args ...any) { out.Warnings = append(out.Warnings, fmt.Sprintf(format, args...)) }
-	day := func(t time.Time) string { return t.UTC().Format(time.DateOnly) }
-	switch {
-	case now.After(h.CertificateEnds):
-		warn("the certificates of %s expired on %s: %s; members still accept them", d.name, day(h.CertificateEnds), orElse(problem, "is the clock right?"))
-	case now.After(h.CertificateRenew.Add(2 * epochTime)):
-		warn("the certificates of %s end on %s and could not be renewed since %s: %s", d.name, day(h.CertificateEnds), day(h.CertificateRenew), orElse(problem, "is the clock right?"))
-	}
-	if own := d.authority.Signer(); len(own) == 1 {
-		if ca, err := x509.ParseCertificate(own[0]); err == nil && now.After(ca.NotAfter.Add(-caNotice)) {
-			warn("the certificate authority of the cluster ends on %s: crm key rotate --ca makes a new one", day(ca.NotAfter))
-		}
-	}
-	if d.authority.Keyless(now) {
-		warn("%s votes, and no voter has given it the CA key: without one that has it, no node can join and no certificate is renewed; \"crm key rotate --ca\" makes another authority then, to which nodes that are off now have to join anew", d.name)
-	}
+	out.Warnings = append(out.Warnings, d.weaknesses(now)...)
 	for _, p := range out.Peers {
 		if p.ClockAhead != nil && p.ClockAhead.Abs() >= authority.ClockAlarm {
 			warn("the clock of %s is %v ahead of the one of %s: set them by the network (chronyd or systemd-timesyncd)", p.Node, p.ClockAhead.Round(time.Millisecond), d.name)
@@ -59,11 +44,6 @@ func (d *instance) health(out *api.Local, alerts []cib.Alert, now time.Time) {
 			warn("the disk of %s is nearly full: %d MiB are free; the node ends when the reserve of its log is used up", d.paths.nodeDir(), h.DiskFree>>20)
 		}
 	}
-	for _, err := range []error{d.checkKeys(), checkConfigFile(d.paths.ConfigFile()), server.CheckFolder(d.paths.Socket())} {
-		if err != nil {
-			warn("%v", err)
-		}
-	}
 	out.Warnings = append(out.Warnings, d.alerts.warnings(now, alerts)...)
 	d.mu.Lock()
 	if d.auditLost != "" {
@@ -71,6 +51,33 @@ func (d *instance) health(out *api.Local, alerts []cib.Alert, now time.Time) {
 	}
 	d.mu.Unlock()
 	out.Health = h
+}
+
+// weaknesses lists what is wrong with the certificates of this node, and with the modes of its keys and settings.
+func (d *instance) weaknesses(now time.Time) (list []string) {
+	ends, renew, problem, _ := d.authority.Validity()
+	warn := func(format string, args ...any) { list = append(list, fmt.Sprintf(format, args...)) }
+	day := func(t time.Time) string { return t.UTC().Format(time.DateOnly) }
+	switch {
+	case now.After(ends):
+		warn("the certificates of %s expired on %s: %s; members still accept them", d.name, day(ends), orElse(problem, "is the clock right?"))
+	case now.After(renew.Add(2 * epochTime)):
+		warn("the certificates of %s end on %s and could not be renewed since %s: %s", d.name, day(ends), day(renew), orElse(problem, "is the clock right?"))
+	}
+	if own := d.authority.Signer(); len(own) == 1 {
+		if ca, err := x509.ParseCertificate(own[0]); err == nil && now.After(ca.NotAfter.Add(-caNotice)) {
+			warn("the certificate authority of the cluster ends on %s: crm key rotate --ca makes a new one", day(ca.NotAfter))
+		}
+	}
+	if d.authority.Keyless(now) {
+		warn("%s votes, and no voter has given it the CA key: without one that has it, no node can join and no certificate is renewed; \"crm key rotate --ca\" makes another authority then, to which nodes that are off now have to join anew", d.name)
+	}
+	for _, err := range []error{d.checkKeys(), checkConfigFile(d.paths.ConfigFile()), server.CheckFolder(d.paths.Socket())} {
+		if err != nil {
+			warn("%v", err)
+		}
+	}
+	return list
 }
 
 func orElse(text, other string) string {

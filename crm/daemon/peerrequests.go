@@ -49,9 +49,11 @@ type peerRequest struct {
 	Drill   *drillAsked      `cbor:"10,keyasint,omitempty"` // asks the member to pull its links; answered with yes, not packed
 	Dump    *dumpAsked       `cbor:"9,keyasint,omitempty"`  // asks for the data of a resource; answered with a dumpAnswer, not packed
 	Copy    *auditcopy.Offer `cbor:"11,keyasint,omitempty"`
-	Copies  []byte           `cbor:"12,keyasint,omitempty"` // a copiesAsked as JSON
-	Secrets bool             `cbor:"13,keyasint,omitempty"` // asks which references the member can resolve, []api.SecretCheck
-	Build   bool             `cbor:"20,keyasint,omitempty"` // asks for its api.Build
+	Copies  []byte           `cbor:"12,keyasint,omitempty"`  // a copiesAsked as JSON
+	Secrets bool             `cbor:"13,keyasint,omitempty"`  // asks which references the member can resolve, []api.SecretCheck
+	Build   bool             `cbor:"20,keyasint,omitempty"`  // asks for its api.Build
+	Machine bool             `cbor:"150,keyasint,omitempty"` // asks for its api.Machine
+	Files   bool             `cbor:"151,keyasint,omitempty"` // with its settings
 }
 
 // timeout is how long a member may take for the answer.
@@ -177,6 +179,8 @@ func (p *peerRequests) answer(ctx context.Context, from membership.NodeID, m *pe
 	}
 	if m.Secrets {
 		what = p.secretsHere(ctx)
+	} else if m.Machine {
+		what = p.d.machineHere(m.Files)
 	} else if m.Build {
 		what = p.buildHere()
 	} else if m.Links {

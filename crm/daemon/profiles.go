@@ -35,9 +35,6 @@ type ProfileConfig struct {
 // limitNames are those of prlimit(1) and limits.conf(5).
 var limitNames = []string{"as", "core", "cpu", "data", "fsize", "memlock", "nofile", "nproc", "stack"}
 
-// confinable are the classes whose agents are programs that run as root.
-var confinable = []string{agents.ClassOCF, agents.ClassLSB, agents.ClassFence}
-
 func (c *ProfileConfig) validate() error {
 	if err := agents.ValidateName("name", c.Name); err != nil {
 		return err
@@ -51,7 +48,7 @@ func (c *ProfileConfig) validate() error {
 		}
 	}
 	for _, pattern := range c.Agents {
-		if class, _, _ := strings.Cut(pattern, ":"); class != "*" && !slices.Contains(confinable, class) {
+		if class, _, _ := strings.Cut(pattern, ":"); class != "*" && !agents.Confinable(class) {
 			return fmt.Errorf("agents: %q must begin with ocf:, lsb: or stonith:; a unit of systemd is confined in its own file", pattern)
 		}
 	}
@@ -64,14 +61,6 @@ func (c *ProfileConfig) validate() error {
 		}
 	}
 	return sandbox.Validate(&c.Sandbox)
-}
-
-func (c *ProfileConfig) matches(agent agents.Ref, instance string) bool {
-	among := func(patterns []string, name string) bool {
-		return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool { ok, _ := path.Match(p, name); return ok })
-	}
-	resource, _, _ := strings.Cut(instance, ":")
-	return slices.Contains(confinable, agent.Class) && among(c.Agents, agent.String()) && among(c.Resources, resource)
 }
 
 // open makes the profile and tries it, so that one which cannot work fails now and not with the stop of a service.
@@ -129,7 +118,7 @@ func openProfiles(p Paths, list []ProfileConfig, launcher *subprocess.Launcher) 
 	}
 	return func(agent agents.Ref, instance string) *agents.Profile {
 		for i := range list {
-			if list[i].matches(agent, instance) {
+			if agents.ProfileMatches(list[i].Agents, list[i].Resources, agent, instance) {
 				return profiles[i]
 			}
 		}

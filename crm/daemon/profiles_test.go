@@ -13,7 +13,7 @@ func TestProfileConfig(t *testing.T) {
 	web := ProfileConfig{Name: "web", Agents: []string{"ocf:heartbeat:ng*"}, Resources: []string{"web"}}
 	nginx := agents.Ref{Class: "ocf", Provider: "heartbeat", Type: "nginx"}
 	must(t, web.validate())
-	if !web.matches(nginx, "web:1") || web.matches(nginx, "other") || web.matches(agents.Ref{Class: "lsb", Type: "nginx"}, "web") {
+	if !agents.ProfileMatches(web.Agents, web.Resources, nginx, "web:1") || agents.ProfileMatches(web.Agents, web.Resources, nginx, "other") || agents.ProfileMatches(web.Agents, web.Resources, agents.Ref{Class: "lsb", Type: "nginx"}, "web") {
 		t.Error("a profile is for the instances that have both its agent and its resource")
 	}
 	for want, c := range map[string]ProfileConfig{

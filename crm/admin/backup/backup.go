@@ -11,6 +11,7 @@
 //	configuration.xml   the configuration as a CIB
 //	secrets.json        stored secrets (ref:store:NAME), by name
 //	etc/...             files of the node that made it: quorated.toml, and secrets that parameters refer to as ref:file
+//	nodes/NODE/...      settings of the other nodes
 //
 // The data of resources are in files beside it, CLUSTER-TIME.RESOURCE.data.age, each encrypted in the same way; the manifest has their hashes.
 //
@@ -42,8 +43,8 @@ import (
 // Format is what the manifest says first.
 const Format = "quorate backup 1"
 
-// maxSize bounds what is read of a backup. The configuration of 5,000 resources has 3 MiB.
-const maxSize = 256 << 20
+// MaxSize bounds what is read of a backup. The configuration of 5,000 resources has 3 MiB.
+const MaxSize = 256 << 20
 
 // Manifest says what a backup is of.
 type Manifest struct {
@@ -64,6 +65,8 @@ type Manifest struct {
 	Lacks []string `json:"lacks,omitempty"`
 	// Tested are the results of "crm ra test" on the node.
 	Tested []contract.Report `json:"tested,omitempty"`
+	// Nodes names the other nodes whose settings it has.
+	Nodes []string `json:"nodes,omitempty"`
 	// Data names the data of resources, which are in files of their own.
 	Data   []Data            `json:"data,omitempty"`
 	Files  map[string]string `json:"files"`  // SHA-256 by name
@@ -100,6 +103,8 @@ type Content struct {
 	Secrets       []Secret
 	// Etc has files of the node by their name below /etc/quorate.
 	Etc map[string][]byte
+	// Settings has such files of the other nodes, by node. One without any has an entry, too.
+	Settings map[string]map[string][]byte
 }
 
 // Names of the files.
@@ -109,6 +114,7 @@ const (
 	fileConfiguration = "configuration.xml"
 	fileSecrets       = "secrets.json"
 	etc               = "etc/"
+	nodes             = "nodes/"
 )
 
 func signed(manifest []byte) []byte { return append([]byte(Format+"\n"), manifest...) }
@@ -125,6 +131,19 @@ func Write(w io.Writer, c *Content, key ed25519.PrivateKey, recipients ...age.Re
 	files := map[string][]byte{fileConfiguration: c.Configuration, fileSecrets: secrets}
 	for name, data := range c.Etc {
 		files[etc+name] = data
+	}
+	c.Nodes = slices.Sorted(maps.Keys(c.Settings))
+	for node, own := range c.Settings {
+		for name, data := range own {
+			files[nodes+node+"/"+name] = data
+		}
+	}
+	size := 0
+	for _, data := range files {
+		size += len(data)
+	}
+	if size > MaxSize-MaxSize/16 { // the rest is for the manifest and the headers
+		return fmt.Errorf("the backup would have %d MiB, and could not be read again: at most %d", size>>20, MaxSize>>20)
 	}
 	public, _ := key.Public().(ed25519.PublicKey)
 	c.Format, c.Signer, c.Files = Format, hex.EncodeToString(public), map[string]string{}
@@ -181,8 +200,8 @@ func Read(r io.Reader, identities ...age.Identity) (*Content, error) {
 		return nil, fmt.Errorf("this is no backup, or its beginning is damaged: %w", err)
 	}
 	files := map[string][]byte{}
-	limited := &io.LimitedReader{R: plain, N: maxSize}
-	t := tar.NewReader(limited)
+	limited := &io.LimitedReader{R: plain, N: MaxSize}
+	t, left := tar.NewReader(limited), int64(MaxSize)
 	for {
 		h, err := t.Next()
 		if errors.Is(err, io.EOF) {
@@ -190,6 +209,10 @@ func Read(r io.Reader, identities ...age.Identity) (*Content, error) {
 		}
 		if err != nil {
 			return nil, damaged(limited, err)
+		}
+		// The holes of a sparse file are read as zeros without being in the backup, so its size is what counts.
+		if left -= h.Size; left < 0 {
+			return nil, fmt.Errorf("the backup is larger than %d MiB", MaxSize>>20)
 		}
 		data, err := io.ReadAll(t)
 		if err != nil {
@@ -208,7 +231,7 @@ func Read(r io.Reader, identities ...age.Identity) (*Content, error) {
 
 func damaged(limited *io.LimitedReader, err error) error {
 	if limited.N <= 0 {
-		return fmt.Errorf("the backup is larger than %d MiB", maxSize>>20)
+		return fmt.Errorf("the backup is larger than %d MiB", MaxSize>>20)
 	}
 	return fmt.Errorf("the backup is damaged or cut off: %w", err)
 }
@@ -226,6 +249,12 @@ func check(files map[string][]byte) (*Content, error) {
 	if err != nil || len(key) != ed25519.PublicKeySize || !ed25519.Verify(key, signed(manifest), signature) {
 		return nil, errors.New("the signature of the backup is wrong")
 	}
+	if len(c.Nodes) > 0 {
+		c.Settings = map[string]map[string][]byte{}
+	}
+	for _, node := range c.Nodes {
+		c.Settings[node] = map[string][]byte{}
+	}
 	delete(files, fileManifest)
 	delete(files, fileSignature)
 	for _, name := range slices.Sorted(maps.Keys(c.Files)) {
@@ -238,11 +267,15 @@ func check(files map[string][]byte) (*Content, error) {
 		if c.Files[name] == "" {
 			return nil, fmt.Errorf("the backup has %q, which was not signed", name)
 		}
+		if path.Clean("/"+name) != "/"+name {
+			return nil, fmt.Errorf("the backup has a file with the name %q", name)
+		}
 		if rest, found := strings.CutPrefix(name, etc); found {
-			if rest == "" || path.Clean("/"+rest) != "/"+rest {
-				return nil, fmt.Errorf("the backup has a file with the name %q", name)
-			}
 			c.Etc[rest] = files[name]
+		} else if rest, found := strings.CutPrefix(name, nodes); found {
+			if node, file, found := strings.Cut(rest, "/"); found && c.Settings[node] != nil {
+				c.Settings[node][file] = files[name]
+			}
 		}
 	}
 	c.Configuration = files[fileConfiguration]

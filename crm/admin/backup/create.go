@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -35,6 +36,8 @@ type Order struct {
 	// DataTime and DataSize bound the data of each resource.
 	DataTime time.Duration
 	DataSize int64
+	// Audit has the audit log written beside the backup.
+	Audit bool
 	// Tested are the reports of the agents that were tried on this machine.
 	Tested []contract.Report
 }
@@ -75,6 +78,9 @@ func (m *Machine) Create(ctx context.Context, cl *client.Client, o *Order) (*Sum
 		defer func() { time.Sleep(min(time.Until(content.Time.Truncate(time.Second).Add(time.Second)), time.Second)) }()
 	}
 	missing := m.takeData(ctx, cl, o, sources, content, name)
+	if o.Audit {
+		missing = admin.Join(missing, m.takeAudit(ctx, o, content, name))
+	}
 	var buf bytes.Buffer
 	if err := Write(&buf, content, sign, append(o.Recipients, reader)...); err != nil {
 		return nil, err
@@ -122,6 +128,14 @@ func (m *Machine) Create(ctx context.Context, cl *client.Client, o *Order) (*Sum
 	return summary, missing
 }
 
+// put stores a file of a backup in the folder, or by the program.
+func (o *Order) put(ctx context.Context, folder, name string, data io.Reader) error {
+	if o.Program != "" {
+		return pipeBackup(ctx, o.Program, name, data)
+	}
+	return putFile(filepath.Join(folder, name), data)
+}
+
 // backupContent collects what a backup has, and where its data come from.
 func (m *Machine) backupContent(ctx context.Context, cl *client.Client, open *sealed.Key) (*Content, []dataSource, error) {
 	l, err := cl.Local(ctx)
@@ -162,7 +176,8 @@ func (m *Machine) backupContent(ctx context.Context, cl *client.Client, open *se
 		}
 		c.Secrets = append(c.Secrets, one)
 	}
-	files := []string{"quorated.toml", "backup-recipients"}
+	m.takeSettings(ctx, cl, st, c)
+	files := append([]string{"backup-recipients"}, nodeSettings...)
 	sources, err := dataSources(st)
 	if err != nil {
 		return nil, nil, err

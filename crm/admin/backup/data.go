@@ -131,13 +131,7 @@ func (m *Machine) takeData(ctx context.Context, cl *client.Client, o *Order, lis
 		r := &dataReader{ctx: ctx, cl: cl, ask: api.DumpRequest{Node: from.node, Resource: from.resource, Program: from.program, Most: o.DataSize, Time: o.DataTime}}
 		sum := sha256.New()
 		d := Data{Resource: from.resource, Node: from.node, Program: from.program, File: dataFile(filepath.Base(name), from.resource)}
-		in := io.TeeReader(r, sum)
-		var err error
-		if o.Program != "" {
-			err = pipeBackup(ctx, o.Program, d.File, in)
-		} else {
-			err = putFile(filepath.Join(filepath.Dir(name), d.File), in)
-		}
+		err := o.put(ctx, filepath.Dir(name), d.File, io.TeeReader(r, sum))
 		if err == nil && (r.last == nil || !r.last.Ended) {
 			err = admin.Failf("program-failed", "%s ended before it had read them all", o.Program)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/agents/sealed"
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/api"
 )
 
 // Machine is the node on which a backup is made or restored.
@@ -48,7 +49,7 @@ func (m *Machine) nodeKeys() (sign ed25519.PrivateKey, open *sealed.Key, err err
 }
 
 // VerifiedFile has the time of the last backup that was tried, in seconds since 1970: crm metrics shows it.
-const VerifiedFile = "backup-verified"
+const VerifiedFile = api.BackupFile
 
 // passed notes that a backup was tried, and has all its data.
 func (m *Machine) passed(b *Content) {

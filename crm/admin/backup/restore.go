@@ -20,9 +20,9 @@ import (
 // fromBackup ends the name of a file of a backup where the machine has another one already.
 const fromBackup = ".from-backup"
 
-// RestoreFiles writes the files of a backup that this machine does not have, and returns their paths.
-func (m *Machine) RestoreFiles(b *Content) (written []string, err error) {
-	for name, data := range b.Etc {
+// RestoreFiles writes the files that a backup has for a node and this machine does not have, and returns their paths.
+func (m *Machine) RestoreFiles(b *Content, node string) (written []string, err error) {
+	for name, data := range b.FilesOf(node) {
 		path := filepath.Join(m.Etc, name)
 		mode := fs.FileMode(0o644)
 		switch {

@@ -76,7 +76,7 @@ func pipeBackup(ctx context.Context, program, name string, data io.Reader) error
 // All reads a file that is not of data, and so fits into memory.
 func (from Source) All(name string) (data []byte, err error) {
 	err = from(name, func(r io.Reader) (err error) {
-		data, err = bounded.ReadAll(r, maxSize)
+		data, err = bounded.ReadAll(r, MaxSize)
 		return err
 	})
 	return data, err

@@ -74,10 +74,15 @@ func (r *Rules) addresses(v6 bool) (out []string) {
 	return out
 }
 
+// joining lists the ranges of one family, without those that lie in another: nft refuses a set whose ranges overlap.
 func (r *Rules) joining(v6 bool) (out []string) {
-	for _, p := range r.Joining {
-		if p.Addr().Is6() == v6 {
-			out = append(out, p.String())
+	for i, p := range r.Joining {
+		covered := false
+		for j, other := range r.Joining {
+			covered = covered || other.Overlaps(p) && (other.Bits() < p.Bits() || other.Bits() == p.Bits() && j < i)
+		}
+		if p.Addr().Is6() == v6 && !covered {
+			out = append(out, p.Masked().String())
 		}
 	}
 	return out

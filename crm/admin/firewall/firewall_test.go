@@ -74,3 +74,13 @@ func TestOf_Refused(t *testing.T) {
 		}
 	}
 }
+
+func TestJoining_Overlap(t *testing.T) {
+	r := &Rules{}
+	for _, text := range strings.Fields("10.0.0.4/32 10.0.0.9/24 10.0.0.0/24 10.0.1.0/24 fd00::1/128 fd00::/64") {
+		r.Joining = append(r.Joining, netip.MustParsePrefix(text))
+	}
+	if got := strings.Join(append(r.joining(false), r.joining(true)...), " "); got != "10.0.0.0/24 10.0.1.0/24 fd00::/64" {
+		t.Errorf("joining() = %s", got)
+	}
+}

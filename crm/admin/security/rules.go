@@ -60,8 +60,8 @@ func tripwire(p *Places) string {
 // wazuhAgent is what a machine with Quorate adds to ossec.conf.
 func wazuhAgent(p *Places) string {
 	var b strings.Builder
-	b.WriteString("<!-- Quorate: for /var/ossec/etc/ossec.conf of each node. \"crm audit forward json:/var/log/quorate-audit.json\" writes the file. -->\n<ossec_config>\n")
-	b.WriteString("  <localfile>\n    <log_format>json</log_format>\n    <location>/var/log/quorate-audit.json</location>\n  </localfile>\n  <syscheck>\n")
+	b.WriteString("<!-- Quorate: for /var/ossec/etc/ossec.conf of each node. \"crm audit forward wazuh:/var/log/quorate-audit/audit.json\" writes the file. -->\n<ossec_config>\n")
+	b.WriteString("  <localfile>\n    <log_format>json</log_format>\n    <location>/var/log/quorate-audit/audit.json</location>\n  </localfile>\n  <syscheck>\n")
 	for _, path := range slices.Concat(p.Programs, []string{p.Etc}, p.Agents) {
 		fmt.Fprintf(&b, "    <directories check_all=\"yes\" realtime=\"yes\">%s</directories>\n", escape(path))
 	}

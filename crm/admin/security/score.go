@@ -2,39 +2,50 @@
 package security
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/auditproof"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/audit/due"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )
 
-// Facts are what is known of a cluster, and of the node that is asked.
+// Facts are what is known of a cluster.
 type Facts struct {
 	State    *command.State
-	Local    *api.Local
 	Now      time.Time
 	Metadata verify.Metadata // says which parameters are private; nil = their names alone do
 
-	Backup     time.Time // when the newest backup was made that could be restored; zero = none
-	Forwarded  time.Time // when the audit log was last sent elsewhere; zero = never
-	Gone       []string  // services that do not come back when some node is lost
-	Unsure     string    // why nobody can say that; "" = it is known
-	Logs       []string  // what is wrong in the audit logs of the nodes
-	Vulnerable []string  // nodes whose programs have known vulnerabilities
+	Machines []api.Machine  // of the nodes that have answered
+	Logs     []audit.Answer // of the nodes and their keepers, asked to verify from RecordsSince on
+	Gone     []string       // services that do not come back when some node is lost
+	// Vulnerable names the nodes whose programs have known vulnerabilities.
+	Vulnerable []string
+
+	// Each of these says why something could not be looked at; "" = it was.
+	NoMachines, NoLogs, NoVulnerabilities, Unsure string
 }
+
+// RecordsSince is the time from which on a missing audit record counts against a cluster.
+func RecordsSince(now time.Time) time.Time { return now.AddDate(0, 0, -30) }
 
 // Finding is the judgement on one practice.
 type Finding struct {
 	Practice string   `json:"practice"`
 	OK       bool     `json:"ok"`
 	Wrong    []string `json:"wrong"`
-	Why      string   `json:"why"`  // it matters
-	Mend     string   `json:"mend"` // a command
+	// Unchecked says what could not be looked at. Then the practice is not OK either.
+	Unchecked []string `json:"unchecked,omitempty"`
+	Why       string   `json:"why"`  // it matters
+	Mend      string   `json:"mend"` // a command
 }
 
 // backupAge is how old the newest backup may be.
@@ -45,27 +56,31 @@ const forwardAge = 15 * time.Minute
 
 // practices are judged in this order. Each check names what is wrong; none = all is well.
 var practices = []struct {
-	name, why, mend string
-	check           func(f *Facts) []string
+	name, why, mend  string
+	check, unchecked func(f *Facts) []string
 }{
-	{"1 secure communication", "who reads the configuration, a backup or a report has these passwords", "crm secret adopt", openSecrets},
-	{"2 access control", "who works as root can do anything, and records say only that it was root", "crm configure acl_target USER operator", roles},
-	{"3 updates", "a version that is behind lacks corrections, and holds the others back", "crm cluster upgrade status", versions},
-	{"4 safe settings", "without them two nodes may write the same data", "crm configure primitive NAME stonith:AGENT ... ; crm configure property fencing-enabled=true", settings},
-	{"5 audit log", "nobody can prove what happened on a node whose log is not whole, or not known to the cluster", "crm audit verify --all ; then docs/operating/audit.md", audited},
-	{"6 intrusion detection", "a changed program or agent runs as root on the next operation, and a series of refusals or failures may be an attack", "crm audit show ; then, if it was you: crm node status-attr NODE delete NAME", changed},
-	{"7 isolation", "the loss of one cable or switch cuts a node off, and it is fenced", "crm configure node NAME ... ; see docs/operating/configuration.md", links},
-	{"8 backup", "after a fire the cluster would be made again from memory", "crm backup create", backups},
-	{"9 central logs and alerts", "a log on the machine that is broken into, and a failure that nobody is told of, help nobody", "crm audit forward TARGET ; crm configure alert NAME PROGRAM", checkForwarding},
-	{"10 prepared for disasters", "these services stay down until somebody acts", "crm drill", prepared},
+	{"1 secure communication", "who reads the configuration, a backup or a report has these passwords", "crm secret adopt", openSecrets, silentMachines},
+	{"2 access control", "who works as root can do anything, and records say only that it was root", "crm configure acl_target USER operator", roles, nil},
+	{"3 updates", "a version that is behind lacks corrections, and holds the others back", "crm cluster upgrade status", versions, unknownVersions},
+	{"4 safe settings", "without them two nodes may write the same data", "crm configure primitive NAME stonith:AGENT ... ; crm configure property fencing-enabled=true", settings, nil},
+	{"5 audit log", "nobody can prove what happened on a node whose log is not whole, or not known to the cluster", "crm audit verify --all ; then docs/operating/audit.md", audited, silentLogs},
+	{"6 intrusion detection", "a changed program or agent runs as root on the next operation, and a series of refusals or failures may be an attack", "crm audit show ; then, if it was you: crm node status-attr NODE delete NAME", changed, offline},
+	{"7 isolation", "the loss of one cable or switch cuts a node off, and it is fenced", "crm configure node NAME ... ; see docs/operating/configuration.md", links, nil},
+	{"8 backup", "after a fire the cluster would be made again from memory", "crm backup create", backups, nil},
+	{"9 central logs and alerts", "a log on the machine that is broken into, and a failure that nobody is told of, help nobody", "crm audit forward TARGET ; crm configure alert NAME PROGRAM", checkForwarding, silentMachines},
+	{"10 prepared for disasters", "these services stay down until somebody acts", "crm drill", prepared, unsure},
 }
 
 // Score judges all ten practices.
 func Score(f *Facts) []Finding {
 	out := make([]Finding, len(practices))
 	for i, p := range practices {
-		wrong := p.check(f)
-		out[i] = Finding{Practice: p.name, OK: len(wrong) == 0, Wrong: append([]string{}, wrong...), Why: p.why, Mend: p.mend}
+		x := Finding{Practice: p.name, Wrong: append([]string{}, p.check(f)...), Why: p.why, Mend: p.mend}
+		if p.unchecked != nil {
+			x.Unchecked = p.unchecked(f)
+		}
+		x.OK = len(x.Wrong)+len(x.Unchecked) == 0
+		out[i] = x
 	}
 	return out
 }
@@ -83,13 +98,53 @@ func plainSecrets(f *Facts) (wrong []string) {
 
 func openSecrets(f *Facts) []string {
 	wrong := plainSecrets(f)
-	for _, w := range f.Local.Warnings {
-		if strings.Contains(w, "certificate") {
-			wrong = append(wrong, w)
+	// Who may not see a password gets a mask in its place.
+	if bytes.Contains(cibxml.Write(f.State.Document, cibxml.Options{NoStatus: true}), []byte(`"`+cib.Hidden+`"`)) {
+		wrong = append(wrong, "values that are masked for you stand in the configuration as they are")
+	}
+	for _, m := range f.Machines {
+		for _, text := range m.Weak {
+			wrong = append(wrong, "on "+m.Node+": "+text)
 		}
 	}
 	return wrong
 }
+
+// members says something of each member for which is is true.
+func members(f *Facts, format string, is func(m *command.Member) bool) (list []string) {
+	for i := range f.State.Members {
+		if m := &f.State.Members[i]; !m.Removed && is(m) {
+			list = append(list, fmt.Sprintf(format, m.Name))
+		}
+	}
+	return list
+}
+
+func silentMachines(f *Facts) []string {
+	if f.NoMachines != "" {
+		return []string{f.NoMachines}
+	}
+	return members(f, "%s is offline, or runs a version that does not tell", func(m *command.Member) bool {
+		return !slices.ContainsFunc(f.Machines, func(x api.Machine) bool { return x.Node == m.Name })
+	})
+}
+
+func silentLogs(f *Facts) []string {
+	if f.NoLogs != "" {
+		return []string{f.NoLogs}
+	}
+	return members(f, "%s has not verified its audit log", func(m *command.Member) bool {
+		return !slices.ContainsFunc(f.Logs, func(a audit.Answer) bool { return a.Node == m.Name && a.Keeper == "" && a.Report != nil })
+	})
+}
+
+func offline(f *Facts) []string {
+	return members(f, "%s is offline, and reports no changed files", func(m *command.Member) bool { return !m.Online })
+}
+
+func unknownVersions(f *Facts) []string { return when(f.NoVulnerabilities != "", f.NoVulnerabilities) }
+
+func unsure(f *Facts) []string { return when(f.Unsure != "", f.Unsure) }
 
 func roles(f *Facts) []string {
 	if c := &f.State.Document.Config; len(c.Targets)+len(c.Groups) == 0 {
@@ -129,19 +184,18 @@ func withoutQuorum(f *Facts) []string {
 }
 
 func audited(f *Facts) (wrong []string) {
-	wrong = slices.Clone(f.Logs)
-	for i := range f.State.Members {
-		m := &f.State.Members[i]
-		if _, known := f.State.AuditHeads[m.Name]; !m.Removed && m.Online && !known {
-			wrong = append(wrong, fmt.Sprintf("the cluster knows no record of the log of %s yet", m.Name))
+	for _, a := range f.Logs {
+		if a.Bad != "" {
+			wrong = append(wrong, fmt.Sprintf("the audit log of %s was changed or is damaged: %s", auditproof.WhoseLog(&a), a.Bad))
+		}
+		if a.Keeper == "" && a.Report != nil && a.Report.Dropped > 0 {
+			wrong = append(wrong, fmt.Sprintf("%s has dropped %d audit records within 30 days", a.Node, a.Report.Dropped))
 		}
 	}
-	for _, w := range f.Local.Warnings {
-		if strings.Contains(w, "audit log") {
-			wrong = append(wrong, w)
-		}
-	}
-	return wrong
+	return slices.Concat(wrong, due.Lacking(f.State, f.Logs), members(f, "the cluster knows no record of the log of %s yet", func(m *command.Member) bool {
+		_, known := f.State.AuditHeads[m.Name]
+		return m.Online && !known
+	}))
 }
 
 func changed(f *Facts) []string { return Alarms(f.State) }
@@ -171,10 +225,17 @@ func links(f *Facts) (wrong []string) {
 	return wrong
 }
 
+// backups wants one node to make them.
 func backups(f *Facts) []string {
-	switch age := f.Now.Sub(f.Backup); {
-	case f.Backup.IsZero():
-		return []string{"there is no backup that was tried on " + f.Local.Node}
+	var newest time.Time
+	for _, m := range f.Machines {
+		if m.Backup.After(newest) {
+			newest = m.Backup
+		}
+	}
+	switch age := f.Now.Sub(newest); {
+	case newest.IsZero():
+		return []string{"there is no backup that was tried on a node that answers"}
 	case age > backupAge:
 		return []string{fmt.Sprintf("the newest backup that was tried is %d days old", int(age.Hours()/24))}
 	}
@@ -182,10 +243,12 @@ func backups(f *Facts) []string {
 }
 
 func checkForwarding(f *Facts) (wrong []string) {
-	if f.Forwarded.IsZero() {
-		wrong = append(wrong, "the audit log of "+f.Local.Node+" goes nowhere else")
-	} else if age := f.Now.Sub(f.Forwarded); age > forwardAge {
-		wrong = append(wrong, fmt.Sprintf("the audit log of %s was last sent elsewhere %d minutes ago", f.Local.Node, int(age.Minutes())))
+	for _, m := range f.Machines {
+		if m.Forwarded.IsZero() {
+			wrong = append(wrong, "the audit log of "+m.Node+" goes nowhere else")
+		} else if age := f.Now.Sub(m.Forwarded); age > forwardAge {
+			wrong = append(wrong, fmt.Sprintf("the audit log of %s was last sent elsewhere %d minutes ago", m.Node, int(age.Minutes())))
+		}
 	}
 	return append(wrong, unalerted(f)...)
 }
@@ -195,9 +258,6 @@ func unalerted(f *Facts) []string {
 }
 
 func prepared(f *Facts) []string {
-	if f.Unsure != "" {
-		return []string{f.Unsure}
-	}
 	if len(f.Gone) > 0 {
 		gone := slices.Clone(f.Gone)
 		slices.Sort(gone)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -24,9 +25,10 @@ func good() *Facts {
 		Resources: []*cib.Resource{{ID: "power", Kind: cib.Primitive, Class: "stonith", Type: "fence_x"},
 			{ID: "db", Kind: cib.Primitive, Class: "ocf", Type: "x", Params: []cib.AttributeSet{{Pairs: []cib.NVPair{{Name: "password", Value: "ref:store:db"}}}}}},
 	}}
-	return &Facts{Now: now, Backup: now.Add(-time.Hour), Forwarded: now, Local: &api.Local{Node: "a"}, State: &command.State{Document: doc,
-		Members:    []command.Member{{Name: "a", Online: true, Feature: command.FeatureLevel}, {Name: "b", Online: true, Feature: command.FeatureLevel}},
-		AuditHeads: map[string]command.AuditHead{"a": {Seq: 1}, "b": {Seq: 1}}}}
+	return &Facts{Now: now, Machines: []api.Machine{{Node: "a", Backup: now.Add(-time.Hour), Forwarded: now}, {Node: "b", Forwarded: now}},
+		Logs: []audit.Answer{{Node: "a", Report: &audit.Report{}}, {Node: "b", Report: &audit.Report{}}}, State: &command.State{Document: doc,
+			Members:    []command.Member{{Name: "a", Online: true, Feature: command.FeatureLevel}, {Name: "b", Online: true, Feature: command.FeatureLevel}},
+			AuditHeads: map[string]command.AuditHead{"a": {Seq: 1}, "b": {Seq: 1}}}}
 }
 
 // A cluster with one practice broken gets exactly that finding.
@@ -43,23 +45,33 @@ func TestScore(t *testing.T) {
 	}{
 		{"", func(*Facts) {}},
 		{"1 password of db", func(f *Facts) { f.State.Document.Config.Resources[1].Params[0].Pairs[0].Value = "hunter2" }},
-		{"1 the certificates of a expired", func(f *Facts) { f.Local.Warnings = []string{"the certificates of a expired"} }},
+		{"1 values that are masked", func(f *Facts) { f.State.Document.Config.Resources[1].Params[0].Pairs[0].Value = cib.Hidden }},
+		{"1 on b: node.key has mode 0644", func(f *Facts) { f.Machines[1].Weak = []string{"node.key has mode 0644"} }},
+		{"1 b is offline, or|9 b is offline, or", func(f *Facts) { f.Machines = f.Machines[:1] }},
+		{"1 no answer|8 there is no backup|9 no answer", func(f *Facts) { f.Machines, f.NoMachines = nil, "no answer" }},
+		{"3 b has known", func(f *Facts) { f.Vulnerable = []string{"b"} }},
+		{"3 no database", func(f *Facts) { f.NoVulnerabilities = "no database" }},
+		{"5 b has dropped 3", func(f *Facts) { f.Logs[1].Report.Dropped = 3 }},
+		{"5 b has no record of revision 4", func(f *Facts) { f.Logs[1].Report.Missing = []audit.Due{{What: "revision 4"}} }},
+		{"5 b has not verified", func(f *Facts) { f.Logs[1].Keeper = "a" }},
+		{"5 denied", func(f *Facts) { f.Logs, f.NoLogs = nil, "denied" }},
+		{"6 b is offline", func(f *Facts) { f.State.Members[1].Online = false }},
 		{"2 nobody but root", func(f *Facts) { f.State.Document.Config.Targets = nil }},
 		{"3 b runs an older", func(f *Facts) { f.State.Members[1].Feature = 1 }},
 		{"4 fencing is off", property("stonith-enabled", "false")},
 		{"4 a part without quorum", property("no-quorum-policy", "ignore")},
 		{"4 there is no fence device", func(f *Facts) { f.State.Document.Config.Resources = f.State.Document.Config.Resources[1:] }},
 		{"5 the cluster knows no record of the log of b", func(f *Facts) { delete(f.State.AuditHeads, "b") }},
-		{"5 the audit log of b was changed", func(f *Facts) { f.Logs = []string{"the audit log of b was changed"} }},
+		{"5 the audit log of b was changed", func(f *Facts) { f.Logs[1].Bad = "record 3" }},
 		{"6 on a: /usr/lib/ocf/x was changed", func(f *Facts) {
 			f.State.Document.Status.Nodes = []cib.NodeState{{Name: "a", Attributes: []cib.AttributeSet{{Pairs: []cib.NVPair{{Name: command.FilesAttribute, Value: "/usr/lib/ocf/x was changed"}}}}}}
 		}},
 		{"7 b has one link", func(f *Facts) { f.State.Document.Config.Nodes[1].Links = f.State.Document.Config.Nodes[1].Links[:1] }},
-		{"8 the newest backup that was tried is 3 days old", func(f *Facts) { f.Backup = f.Now.Add(-80 * time.Hour) }},
-		{"8 there is no backup", func(f *Facts) { f.Backup = time.Time{} }},
+		{"8 the newest backup that was tried is 3 days old", func(f *Facts) { f.Machines[0].Backup = f.Now.Add(-80 * time.Hour) }},
+		{"8 there is no backup", func(f *Facts) { f.Machines[0].Backup = time.Time{} }},
 		{"9 no alert", func(f *Facts) { f.State.Document.Config.Alerts = nil }},
-		{"9 the audit log of a was last sent", func(f *Facts) { f.Forwarded = f.Now.Add(-time.Hour) }},
-		{"9 the audit log of a goes nowhere", func(f *Facts) { f.Forwarded = time.Time{} }},
+		{"9 the audit log of b was last sent", func(f *Facts) { f.Machines[1].Forwarded = f.Now.Add(-time.Hour) }},
+		{"9 the audit log of b goes nowhere", func(f *Facts) { f.Machines[1].Forwarded = time.Time{} }},
 		{"10 there is no quorum", func(f *Facts) { f.Unsure = "there is no quorum" }},
 		{"10 when a node is lost, these do not come back: web", func(f *Facts) { f.Gone = []string{"web", "web"} }},
 	} {
@@ -67,12 +79,16 @@ func TestScore(t *testing.T) {
 		test.spoil(f)
 		var got []string
 		for _, x := range Score(f) {
-			for _, w := range x.Wrong {
+			found := slices.Concat(x.Wrong, x.Unchecked)
+			if x.OK != (len(found) == 0) {
+				t.Errorf("%s is ok: %v, with %q", x.Practice, x.OK, found)
+			}
+			for _, w := range found {
 				number, _, _ := strings.Cut(x.Practice, " ")
 				got = append(got, number+" "+w)
 			}
 		}
-		if test.wrong == "" && len(got) > 0 || test.wrong != "" && (len(got) != 1 || !strings.HasPrefix(got[0], test.wrong)) {
+		if !slices.EqualFunc(got, strings.FieldsFunc(test.wrong, func(r rune) bool { return r == '|' }), strings.HasPrefix) {
 			t.Errorf("found %q, want exactly %q", got, test.wrong)
 		}
 	}

@@ -118,8 +118,9 @@ func TestAccess_EachEndpoint(t *testing.T) {
 		api.PathLocal: "monitor reader operator fencer admin security auditor", api.PathFigures: "monitor reader operator fencer admin security auditor", api.PathToken: "security", api.PathAudits: "security auditor", api.PathStop: "admin", api.PathRecover: "admin",
 		api.PathInit: "", api.PathJoin: "", api.PathMetadata: "reader admin", api.PathAgents: "reader admin", api.PathRun: "admin", api.PathAlert: "admin", api.PathDump: "admin", api.PathSecrets: "admin", api.PathBuilds: "reader operator admin security auditor", api.PathDrill: "fencer admin",
 		api.PathRevision: "reader operator admin security auditor", api.PathDecision: "reader operator admin security auditor", api.PathInput: "reader operator admin security auditor",
-		api.PathAccess:  "monitor reader operator fencer admin security auditor nobody",
-		api.PathPropose: "", // see TestAccess_EachEntry
+		api.PathAccess:   "monitor reader operator fencer admin security auditor nobody",
+		api.PathMachines: "reader operator admin security auditor",
+		api.PathPropose:  "", // see TestAccess_EachEntry
 	}
 	f := newFixture(t)
 	for _, e := range api.Endpoints {

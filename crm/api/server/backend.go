@@ -46,6 +46,8 @@ type Backend interface {
 	Secrets(ctx context.Context) ([]api.SecretCheck, error)
 	// Builds says what the programs of the nodes are made of.
 	Builds(ctx context.Context) ([]api.Build, error)
+	// Machines says what the nodes know of their machines, with files also their settings.
+	Machines(ctx context.Context, files bool) ([]api.Machine, error)
 	// Audits asks the audit logs of all nodes.
 	Audits(ctx context.Context, q audit.Query) ([]audit.Answer, error)
 	// AllDecisions lists also what others decided.

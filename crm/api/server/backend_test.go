@@ -120,6 +120,13 @@ func (b *fakeBackend) Dump(context.Context, api.DumpRequest, string) (api.DumpRe
 
 func (b *fakeBackend) Secrets(context.Context) ([]api.SecretCheck, error) { return nil, nil }
 
+func (b *fakeBackend) Machines(_ context.Context, files bool) ([]api.Machine, error) {
+	if files {
+		return []api.Machine{{Unread: []string{"MARK-settings"}}}, nil
+	}
+	return nil, nil
+}
+
 func (b *fakeBackend) Builds(context.Context) ([]api.Build, error) { return nil, nil }
 
 func (b *fakeBackend) Drill(context.Context, api.DrillRequest, string) (api.DrillReply, error) {

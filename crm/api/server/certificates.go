@@ -7,10 +7,25 @@ import (
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/transport/keyring"
 )
 
 func viewCertificate(a *command.Access) api.Certificate {
 	return api.Certificate{ID: a.ID, Name: a.Name, By: a.By, Issued: time.Unix(a.Issued, 0).UTC(), Expires: time.Unix(a.Expires, 0).UTC()}
+}
+
+// renewal says whether a certificate of that time must be renewed. After a rotation the cluster has the newest authority
+// first and the one before it last.
+func renewal(ders [][]byte, issued time.Time) string {
+	cas, err := keyring.ParseCAs(ders)
+	switch {
+	case err != nil || len(cas) < 2 || issued.After(keyring.IssuedAt(cas[0])):
+		return ""
+	case issued.Before(keyring.IssuedAt(cas[len(cas)-1])):
+		return "now"
+	default:
+		return "soon"
+	}
 }
 
 func (s *Server) certificates(w http.ResponseWriter, r *http.Request, _ acl.Identity) error {
@@ -21,6 +36,7 @@ func (s *Server) certificates(w http.ResponseWriter, r *http.Request, _ acl.Iden
 	list := []api.Certificate{}
 	for i := range st.Access {
 		if c := viewCertificate(&st.Access[i]); c.Expires.After(time.Now()) {
+			c.Renew = renewal(st.CAs, c.Issued)
 			list = append(list, c)
 		}
 	}

@@ -89,7 +89,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request, id acl.Identity)
 	}
 	admin := s.cfg.Policy.Admin(id)
 	if !s.streams.take(holder(id), admin) {
-		return &StateError{Message: fmt.Sprintf("you have %d event streams open already", maxStreams), Hint: "close one"}
+		return errStreams
 	}
 	defer s.streams.free(holder(id), admin)
 	node, resource, all := q.Get("node"), q.Get("resource"), sightOf(r) == seesAll

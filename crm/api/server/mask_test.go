@@ -84,7 +84,7 @@ func markedFixture(t *testing.T) *fixture {
 // Every route of the tables is asked by each role, so that one which is added later is tried without a word here.
 func TestMask_EveryRouteAsEveryRole(t *testing.T) {
 	f := markedFixture(t)
-	queries := []string{"", "?form=toml", "?part=configuration", "?part=configuration&resource=web&node=n1", "?part=overview", "?part=secrets",
+	queries := []string{"", "?form=toml", "?files=1", "?part=configuration", "?part=configuration&resource=web&node=n1", "?part=overview", "?part=secrets",
 		"?part=attribute&name=auth_token", "?part=attribute&name=private_key", "?part=attribute&name=late_secret", "?after=0&wait=1",
 		"?index=" + strconv.FormatUint(f.state.Revision, 10), "?resource=web", "?node=n1"}
 	who := callers()

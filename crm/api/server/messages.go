@@ -81,7 +81,7 @@ func (s *Server) receive(w http.ResponseWriter, r *http.Request, id acl.Identity
 	}
 	admin := s.cfg.Policy.Admin(id)
 	if !s.streams.take(holder(id), admin) {
-		return &StateError{Message: fmt.Sprintf("you have %d streams open already", maxStreams), Hint: "close one"}
+		return errStreams
 	}
 	defer s.streams.free(holder(id), admin)
 	st, _, err := s.newest(r.Context()) // what was ordered before is not for this client
@@ -143,7 +143,7 @@ func (s *Server) sendMessages(w http.ResponseWriter, r *http.Request, id acl.Ide
 	case len(o.Texts) > maxTexts || size > maxTextSize:
 		return &badRequest{fmt.Errorf("%d texts of %d bytes: at most %d of %d together", len(o.Texts), size, maxTexts, maxTextSize)}
 	case !s.sent.allow(sending{holder(id), o.Ordered}, len(o.Texts), most, time.Now()):
-		return &busyError{fmt.Sprintf("more than %d messages in a second", most)}
+		return &busyError{fmt.Sprintf("more than %d messages in a second", most), "send them in the next second"}
 	}
 	if st, err := s.cfg.Backend.State(r.Context(), false); err != nil {
 		return err
@@ -163,8 +163,10 @@ func (s *Server) sendMessages(w http.ResponseWriter, r *http.Request, id acl.Ide
 	return write(w, r, reply)
 }
 
-// busyError refuses what comes too fast.
-type busyError struct{ text string }
+// busyError refuses what comes too fast, or is one too many.
+type busyError struct{ text, hint string }
+
+var errStreams = &busyError{fmt.Sprintf("you have %d streams open already", maxStreams), "close one"}
 
 func (e *busyError) Error() string { return e.text }
 

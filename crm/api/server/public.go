@@ -216,7 +216,7 @@ func (s *Server) links(w http.ResponseWriter, r *http.Request, _ acl.Identity) e
 			if i == j || st.Member(nodes[i].Name) == nil || st.Member(nodes[j].Name) == nil {
 				continue
 			}
-			for _, l := range nodes[j].Links {
+			for _, l := range st.Document.Config.Cluster.Joining(&nodes[j]) { // other links carry no heartbeats
 				if slices.ContainsFunc(nodes[i].Links, func(x cib.NodeLink) bool { return x.Link == l.Link }) {
 					// Members without a vote send each other no heartbeats.
 					if one := state(nodes[i].Name, nodes[j].Name, l.Link); one.Up || len(local.Voters) == 0 || slices.Contains(local.Voters, one.From) || slices.Contains(local.Voters, one.To) {

@@ -92,6 +92,12 @@ func TestPublic_Walks(t *testing.T) {
 		Links: []cib.NodeLink{{Link: "lan", Address: "10.0.0.2"}}, Feature: command.FeatureLevel}}); out.Err != nil {
 		t.Fatal(out.Err)
 	}
+	f.configure(func(c *cib.Configuration) { // no heartbeats are on this link, and it is not dead for that
+		c.Cluster.Links = []cib.LinkSettings{{Name: "office", Purpose: cib.LinkAPI}}
+		for i := range c.Nodes {
+			c.Nodes[i].Links = append(c.Nodes[i].Links, cib.NodeLink{Link: "office", Address: "10.1.0." + c.Nodes[i].ID})
+		}
+	})
 	f.backend.onLocal = func() api.Local {
 		return api.Local{Node: "n1", Leader: "n1", Quorate: true, Matrix: []api.Row{{Node: "n1", Hears: []string{"n2/lan"}}}}
 	}
@@ -262,5 +268,18 @@ func TestReader_UnknownAgent(t *testing.T) {
 	f.state = &st
 	if w := f.ask(callers()["reader"], "GET", api.PathState, nil); w.Code != http.StatusOK || strings.Contains(w.Body.String(), "CANARY") {
 		t.Errorf("a reader gets %d %s", w.Code, w.Body)
+	}
+}
+
+func TestStreams_OneTooMany(t *testing.T) {
+	f := newFixture(t)
+	f.grant(cib.ACLRight{Verb: "monitor"}, cib.ACLRight{Verb: "client:name"})
+	for range maxStreams {
+		f.s.streams.take(holder(limited), false)
+	}
+	for _, path := range []string{api.PathEvents2, api.PathMessages + "?name=n"} {
+		if w := f.ask(limited, "GET", path, nil); w.Code != http.StatusTooManyRequests || !strings.Contains(w.Body.String(), `"code":"busy"`) {
+			t.Errorf("%s: %d %s", path, w.Code, w.Body)
+		}
 	}
 }

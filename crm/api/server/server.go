@@ -114,7 +114,7 @@ func New(cfg Config) (*Server, error) {
 		api.PathState: promptable(s.state), api.PathCIB: promptable(s.cib), api.PathLocal: s.local, api.PathPropose: promptable(s.propose),
 		api.PathToken: s.token, api.PathStop: s.stop, api.PathRecover: s.recover, api.PathRun: s.run, api.PathAlert: s.alert, api.PathFigures: s.figures, api.PathAudits: s.audits, api.PathDump: s.dump, api.PathSecrets: s.secrets, api.PathBuilds: s.builds, api.PathDrill: s.drill, api.PathInit: s.init, api.PathJoin: s.join,
 		api.PathMetadata: s.metadata, api.PathAgents: s.agents, api.PathDecision: s.decisions, api.PathInput: s.input, api.PathEvents: s.events, api.PathRevision: s.revision,
-		api.PathAccess: s.access,
+		api.PathAccess: s.access, api.PathMachines: s.machines,
 	}
 	for _, e := range api.Endpoints {
 		h := handlers[e.Path]
@@ -328,7 +328,7 @@ func (s *Server) reply(w http.ResponseWriter, err error) {
 	var busy *busyError
 	switch {
 	case errors.As(err, &busy):
-		s.fail(w, http.StatusTooManyRequests, api.Error{Code: api.CodeBusy, Message: err.Error(), Hint: "send them in the next second"})
+		s.fail(w, http.StatusTooManyRequests, api.Error{Code: api.CodeBusy, Message: err.Error(), Hint: busy.hint})
 	case errors.As(err, &level):
 		s.fail(w, http.StatusConflict, api.Error{Code: api.CodeState, Message: err.Error()})
 	case errors.As(err, &missing):

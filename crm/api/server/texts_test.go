@@ -40,4 +40,11 @@ func TestTexts_Limits(t *testing.T) {
 			t.Errorf("%s at its limit: %d %.200s", name, w.Code, w.Body)
 		}
 	}
+	value := command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{{Node: "n1", Name: "a", Value: strings.Repeat("x", 32<<10+1)}}}
+	if w := f.ask(acl.Identity{}, "POST", api.PathPropose, value); !strings.Contains(w.Body.String(), "at most 32768") {
+		t.Errorf("the value of an attribute: %d %.200s", w.Code, w.Body)
+	}
+	if w := f.ask(acl.Identity{}, "POST", api.PathPropose, make([]byte, api.MaxBody*3/4+1)); !strings.Contains(w.Body.String(), "too large") {
+		t.Errorf("a body past its limit: %d %.200s", w.Code, w.Body)
+	}
 }

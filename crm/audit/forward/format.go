@@ -1,11 +1,13 @@
 package forward
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,20 +41,30 @@ func word(text string, most int) string {
 	return text[:min(len(text), most)]
 }
 
+// gelfReserved are the names that Graylog has for fields of its own. It drops an additional field that is called so.
+var gelfReserved = []string{"id", "message", "full_message", "source", "timestamp", "level", "streams"}
+
+// wazuh writes a record with its data under the name quorate. Wazuh puts all fields below data, and its index takes
+// data.data for a word: it refuses an alert that has an object there.
+func wazuh(r *audit.Record) []byte {
+	return bytes.Replace(r.Line, []byte(`,"data":{`), []byte(`,"quorate":{`), 1)
+}
+
 // gelf writes a record for Graylog, GELF 1.1.
 func gelf(r *audit.Record) []byte {
 	e := audit.EventOf(r.Event)
 	out := map[string]any{"version": "1.1", "host": r.Node, "short_message": message(r), "timestamp": json.Number(fmt.Sprintf("%.6f", float64(r.Time.UnixMicro())/1e6)),
 		"level": int(e.Severity), "_event": r.Event, "_event_id": e.ID, "_seq": r.Seq, "_hash": lineHash(r.Line)}
 	for name, v := range r.Data {
-		if name == "id" { // reserved there
-			name = "record_id"
+		field := "_" + name
+		if slices.Contains(gelfReserved, name) {
+			field = "_record_" + name
 		}
 		switch v := v.(type) {
 		case string, json.Number:
-			out["_"+name] = v
+			out[field] = v
 		default:
-			out["_"+name] = r.Text(name)
+			out[field] = r.Text(name)
 		}
 	}
 	return encode(out)

@@ -19,6 +19,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/base/atomicfile"
 )
@@ -160,9 +161,10 @@ func Run(ctx context.Context, cfg Config, t *Target) error {
 				continue
 			}
 		}
-		if now := time.Now(); err == nil && !silent && now.Sub(alive) > time.Minute {
+		if now := time.Now(); err == nil && !silent && now.Sub(alive) > time.Minute && keeps(out) {
 			alive = now
-			_ = os.Chtimes(cfg.State, now, now) // for "crm security score"; before the first record there is no folder
+			// For "crm security score", which says that the log goes nowhere if this fails.
+			_ = os.WriteFile(filepath.Join(filepath.Dir(cfg.State), api.ForwardedFile), []byte("\n"), 0o644)
 		}
 		if cfg.Once && err == nil {
 			return nil

@@ -23,6 +23,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/audit"
 )
 
@@ -316,5 +317,31 @@ func TestRun_Journal(t *testing.T) {
 	n, err := listener.Read(buf)
 	if err != nil || !strings.Contains(string(buf[:n]), "\nQUORATE_ACTOR=uid:0\n") {
 		t.Errorf("journald got %q, %v", buf[:n], err)
+	}
+}
+
+// The score takes the log for sent by a file that is touched, and a target that keeps nothing must not do that.
+func TestRun_Sent(t *testing.T) {
+	t.Parallel()
+	l := open(t, audit.Config{})
+	add(t, l, "change", map[string]any{"message": "why", "source": "node"})
+	file := filepath.Join(t.TempDir(), "out")
+	for text, want := range map[string]bool{"json:/dev/null": false, "json:-": false, "wazuh:" + file: true, "gelf:" + file: true} {
+		once := Config{Dir: dirOf(l), State: filepath.Join(t.TempDir(), "forward"), Out: io.Discard, Once: true}
+		if err := Run(t.Context(), once, target(t, text)); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := os.Stat(filepath.Join(once.State, "..", api.ForwardedFile)); (err == nil) != want {
+			t.Errorf("%s counts as sent: %v, want %v", text, err == nil, want)
+		}
+	}
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]bool{`"data":`: false, `"quorate":{"message":"why"`: true, `"_message"`: false, `"_source"`: false, `"_record_message":"why"`: true} {
+		if strings.Contains(string(data), text) != want {
+			t.Errorf("%s is there: %v, in\n%s", text, !want, data)
+		}
 	}
 }

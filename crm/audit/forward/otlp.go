@@ -169,8 +169,8 @@ func (p *poster) post(node string, records []json.RawMessage) error {
 	if err != nil {
 		return err
 	}
-	switch res.StatusCode {
-	case http.StatusOK:
+	switch code := res.StatusCode; {
+	case code >= 200 && code < 300: // the specification has 200, and Loki answers 204
 		var answer struct {
 			PartialSuccess struct {
 				Rejected json.Number `json:"rejectedLogRecords"`
@@ -183,7 +183,7 @@ func (p *poster) post(node string, records []json.RawMessage) error {
 			}
 		}
 		return nil
-	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity:
+	case code == http.StatusBadRequest, code == http.StatusRequestEntityTooLarge, code == http.StatusUnprocessableEntity:
 		// The same again would be refused again.
 		return &RefusedError{len(records), res.Status + " " + short(text)}
 	}

@@ -115,3 +115,18 @@ func TestRun_OTLP(t *testing.T) {
 		}
 	}
 }
+
+func TestRun_OTLPWithoutContent(t *testing.T) {
+	t.Parallel()
+	l := open(t, audit.Config{})
+	add(t, l, "change", map[string]any{"n": 1})
+	server := httptest.NewServer(&collector{answers: []int{http.StatusNoContent, http.StatusInternalServerError}})
+	defer server.Close()
+	once := config(t, dirOf(l))
+	once.Once = true
+	for range 2 { // the second time there is nothing to send
+		if err := Run(t.Context(), once, target(t, "otlp://"+server.Listener.Addr().String())); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

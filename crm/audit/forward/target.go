@@ -30,7 +30,7 @@ gelf://HOST[:12201]                          Graylog over UDP
 gelf+tcp://HOST[:12201]                      over TCP
 otlp://HOST[:4318][/PATH][?token=FILE]       OpenTelemetry over HTTP; PATH is /v1/logs if not said otherwise
 otlp+tls://HOST[:4318][/PATH][?token=FILE&ca=FILE&cert=FILE&key=FILE]    over HTTPS
-ecs:FILE, gelf:FILE, json:FILE               lines of JSON, added to a file; "-" is standard output`
+ecs:FILE, gelf:FILE, json:FILE, wazuh:FILE   lines of JSON, added to a file; "-" is standard output`
 
 const (
 	dialTime  = 10 * time.Second
@@ -76,9 +76,9 @@ func Parse(text string) (*Target, error) {
 	}
 	if !strings.HasPrefix(rest, "//") {
 		t.network, t.address, t.frame = "file", rest, lines
-		t.format = map[string]func(*audit.Record) []byte{"ecs": ecs, "gelf": gelf, "json": func(r *audit.Record) []byte { return r.Line }}[scheme]
+		t.format = map[string]func(*audit.Record) []byte{"ecs": ecs, "gelf": gelf, "wazuh": wazuh, "json": func(r *audit.Record) []byte { return r.Line }}[scheme]
 		if t.format == nil {
-			return bad("files are of the form ecs, gelf or json")
+			return bad("files are of the form ecs, gelf, json or wazuh")
 		}
 		return t, nil
 	}
@@ -194,6 +194,19 @@ func (t *Target) open(ctx context.Context, out io.Writer) (io.WriteCloser, error
 		return nil, err
 	}
 	return &connection{conn: conn, stream: t.network == "tcp" || t.network == "tls"}, nil
+}
+
+// keeps reports whether what was written to an open target can be found again: not so in /dev/null or on standard output.
+func keeps(out io.Writer) bool {
+	switch out := out.(type) {
+	case nopCloser:
+		return false
+	case *os.File:
+		info, err := out.Stat()
+		return err == nil && info.Mode()&os.ModeDevice == 0
+	default:
+		return true
+	}
 }
 
 type nopCloser struct{ io.Writer }

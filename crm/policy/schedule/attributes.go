@@ -200,6 +200,13 @@ func (w *attributes) full(a *model.Action) *transition.Operation {
 		out.Resource = w.refer(r)
 	}
 	k := kind{w.sharedMeta(a), a.TargetRC}
+	profile := ""
+	if r != nil && r.Kind == cib.Primitive {
+		profile = r.Meta[cib.ProfileMeta]
+	}
+	if profile != "" {
+		k.meta = 0 // its attributes are not those of others
+	}
 	if k.meta != 0 {
 		if list := w.alike[k]; list != nil {
 			out.Attributes = list
@@ -209,6 +216,9 @@ func (w *attributes) full(a *model.Action) *transition.Operation {
 	}
 
 	w.set("crm_feature_set", FeatureSet)
+	if profile != "" {
+		w.set("CRM_meta_agent_profile", profile)
+	}
 	w.table(a.Extra)
 	if r != nil && r.Kind == cib.Primitive {
 		w.table(action.Params(c, r, n))

@@ -115,9 +115,9 @@ func (s *Shell) cmdAccessList(c *call) error {
 		s.printf("There are no certificates for clients on other machines.\n")
 		return nil
 	}
-	rows := [][]string{{"USER", "ID", "ISSUED", "EXPIRES", "BY"}}
+	rows := [][]string{{"USER", "ID", "ISSUED", "EXPIRES", "BY", "RENEW"}}
 	for _, a := range list {
-		rows = append(rows, []string{a.Name, a.ID, a.Issued.Local().Format("2006-01-02"), a.Expires.Local().Format("2006-01-02"), a.By})
+		rows = append(rows, []string{a.Name, a.ID, a.Issued.Local().Format("2006-01-02"), a.Expires.Local().Format("2006-01-02"), a.By, a.Renew})
 	}
 	s.table(rows)
 	return nil

@@ -178,7 +178,7 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 	if q.all {
 		return s.verifyAll(c, q)
 	}
-	expect := audit.Expect{Pruned: q.pruned}
+	expect := audit.Expect{Pruned: q.pruned, Since: q.Since}
 	var compared string
 	if !q.elsewhere {
 		compared = s.auditHead(c.ctx, &expect, q.Since)

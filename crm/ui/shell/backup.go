@@ -28,15 +28,15 @@ import (
 func backupLevel() *level {
 	return &level{name: "backup", help: "Backups: one encrypted file from which the cluster can be made again on empty machines.", commands: []*row{
 		{name: "key", args: "FILE", example: "crm backup key backup.key", help: "make a key that opens backups, and print the recipient that belongs to it; keep the file away from the cluster", run: (*Shell).cmdBackupKey},
-		{name: "create", json: true, args: "[--recipient AGE1...]... [--recipients FILE] [--keep N] [--data-time TIME] [--data-size GIB] [FOLDER | --program PROGRAM [--fetch PROGRAM]]", example: "crm backup create --keep 30 /mnt/backup",
-			help: "write a backup, read it back, restore it in memory, and have that cluster lose each node. The data of resources whose meta-attribute backup names a program in /etc/quorate/backup.d are put beside it, each within an hour and 100 GiB if nothing else is said", run: (*Shell).cmdBackupCreate},
+		{name: "create", json: true, args: "[--recipient AGE1...]... [--recipients FILE] [--keep N] [--audit] [--data-time TIME] [--data-size GIB] [FOLDER | --program PROGRAM [--fetch PROGRAM]]", example: "crm backup create --keep 30 /mnt/backup",
+			help: "write a backup, read it back, restore it in memory, and have that cluster lose each node. The data of resources whose meta-attribute backup names a program in /etc/quorate/backup.d are put beside it, each within an hour and 100 GiB if nothing else is said; with --audit also the audit log of this node and its copies of others", run: (*Shell).cmdBackupCreate},
 		{name: "list", json: true, args: "[FOLDER | --fetch PROGRAM]", example: "crm backup list /mnt/backup", help: "list the backups in a folder, or those that a program can fetch: it prints their names, and with a name as argument that file", run: (*Shell).cmdBackupList},
 		{name: "verify", json: true, args: "--identity KEYFILE [--signer KEY] [--fetch PROGRAM] FILE", example: "crm backup verify --identity backup.key web-20260301T120000Z.age",
 			help: "restore a backup in memory, and have that cluster lose each node", run: (*Shell).cmdBackupVerify},
 		{name: "data", args: "--identity KEYFILE [--signer KEY] [--fetch PROGRAM] FILE RESOURCE", example: "crm backup data --identity backup.key web-20260301T120000Z.age db > db.sql",
 			help: "write the data of a resource, as its program gave them for the backup, to standard output", run: (*Shell).cmdBackupData},
-		{name: "restore", args: "--identity KEYFILE [--signer KEY] [--fetch PROGRAM] [--node NAME] [--link LINK=ADDRESS]... [--yes] [--plan ID] FILE", example: "crm backup restore --identity backup.key web-20260301T120000Z.age",
-			help: "make the cluster of a backup on this empty machine; in a cluster, make its configuration that of the backup, as a plan", run: (*Shell).cmdBackupRestore},
+		{name: "restore", args: "--identity KEYFILE [--signer KEY] [--fetch PROGRAM] [--node NAME] [--settings] [--link LINK=ADDRESS]... [--yes] [--plan ID] FILE", example: "crm backup restore --identity backup.key web-20260301T120000Z.age",
+			help: "make the cluster of a backup on this empty machine, or with --settings only bring back the files of a node that is to join; in a cluster, make its configuration that of the backup, as a plan", run: (*Shell).cmdBackupRestore},
 	}}
 }
 
@@ -49,6 +49,8 @@ type backupOptions struct {
 	signer     string
 	program    string
 	fetch      string
+	audit      bool
+	settings   bool
 	keep       int
 	dataTime   time.Duration
 	dataSize   int64
@@ -74,8 +76,8 @@ func (s *Shell) backupOptions(c *call, known ...string) (*backupOptions, error) 
 		if !slices.Contains(known, name) {
 			return nil, c.usage("%q is not known", c.args[i])
 		}
-		if name == "--yes" {
-			o.yes = true
+		if flag := map[string]*bool{"--yes": &o.yes, "--audit": &o.audit, "--settings": &o.settings}[name]; flag != nil {
+			*flag = true
 			continue
 		}
 		if !has {
@@ -208,7 +210,7 @@ func (s *Shell) cmdBackupList(c *call) error {
 }
 
 func (s *Shell) cmdBackupCreate(c *call) error {
-	o, err := s.backupOptions(c, "--recipient", "--recipients", "--keep", "--program", "--fetch", "--data-time", "--data-size")
+	o, err := s.backupOptions(c, "--recipient", "--recipients", "--keep", "--program", "--fetch", "--data-time", "--data-size", "--audit")
 	if err != nil {
 		return err
 	}
@@ -227,7 +229,7 @@ func (s *Shell) cmdBackupCreate(c *call) error {
 		return err
 	}
 	made, err := s.machine().Create(c.ctx, cl, &backup.Order{Recipients: o.recipients, Folder: s.backupFolder(o.planOptions.rest),
-		Program: o.program, Fetch: o.fetch, Keep: o.keep, DataTime: o.dataTime, DataSize: o.dataSize, Tested: tested})
+		Program: o.program, Fetch: o.fetch, Keep: o.keep, DataTime: o.dataTime, DataSize: o.dataSize, Tested: tested, Audit: o.audit})
 	if made != nil {
 		err = cmp.Or(s.printBackup(c, made), err)
 	}
@@ -268,6 +270,9 @@ func (s *Shell) openBackup(c *call, o *backupOptions) (*backup.Content, string, 
 		return nil, "", c.usage("--identity is missing: the file with the key that \"crm backup key\" made")
 	}
 	read := s.readInput
+	if info, err := os.Stat(rest[0]); o.fetch == "" && err == nil && info.Size() > backup.MaxSize {
+		return nil, "", failf("too-large", "%s has %d MiB, and a backup at most %d", rest[0], info.Size()>>20, backup.MaxSize>>20)
+	}
 	if o.fetch != "" {
 		read = backup.SourceOf(c.ctx, o.fetch).All
 	}
@@ -302,7 +307,7 @@ func (s *Shell) cmdBackupVerify(c *call) error {
 }
 
 func (s *Shell) cmdBackupRestore(c *call) error {
-	o, err := s.backupOptions(c, "--identity", "--signer", "--fetch", "--node", "--link", "--yes", "--plan")
+	o, err := s.backupOptions(c, "--identity", "--signer", "--fetch", "--node", "--link", "--yes", "--plan", "--settings")
 	if err != nil {
 		return err
 	}
@@ -321,6 +326,15 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 	l, err := cl.Local(c.ctx)
 	if err != nil {
 		return explain(err)
+	}
+	if o.settings {
+		if l.ClusterID != "" {
+			return failf("wrong-state", "--settings is for a machine that is to join, and this one is %s in a cluster", l.Node)
+		}
+		if _, err := backupNode(o, t); err != nil {
+			return err
+		}
+		return s.restoreSettings(c, cl, b, o.node)
 	}
 	if l.ClusterID == "" {
 		if err := s.refound(c, cl, o, b, t); err != nil {
@@ -354,19 +368,12 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 // refound makes the cluster of a backup on this machine.
 func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.Content, t *backup.Trial) error {
 	j := &o.joining
-	if j.node == "" {
-		host, err := os.Hostname()
-		if err != nil {
-			return err
-		}
-		j.node, _, _ = strings.Cut(host, ".")
-	}
-	at := slices.IndexFunc(t.Document.Config.Nodes, func(n cib.Node) bool { return n.Name == j.node })
-	if at < 0 {
-		return hint(fmt.Errorf("the backup has no node %s; its nodes are %s", j.node, strings.Join(t.Nodes, ", ")), "--node NAME says which of them this machine becomes")
+	node, err := backupNode(o, t)
+	if err != nil {
+		return err
 	}
 	if len(j.links) == 0 {
-		for _, link := range t.Document.Config.Nodes[at].Links {
+		for _, link := range node.Links {
 			j.links = append(j.links, api.Link{Name: link.Link, Address: link.Address})
 		}
 	}
@@ -379,24 +386,14 @@ func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.
 			return nil
 		}
 	}
-	for _, r := range b.Tested { // else require-tested would keep the services from starting
-		if err := s.storeReport(r); err != nil {
-			return err
-		}
-	}
-	written, err := s.machine().RestoreFiles(b)
-	for _, path := range written {
-		s.printf("%s is back.\n", path)
-	}
+	configuration, confined, err := t.Confined(b)
 	if err != nil {
 		return err
 	}
-	if slices.Contains(written, filepath.Join(s.folder("etc"), "quorated.toml")) { // it says where agents and secrets are, without which services fail
-		if err := s.startAnew(c.ctx, cl); err != nil {
-			return hint(fmt.Errorf("quorated runs without the settings that are back in quorated.toml: %w", err), "start quorated anew, then give the same command again")
-		}
+	if err := s.restoreSettings(c, cl, b, j.node); err != nil {
+		return err
 	}
-	first := api.InitRequest{Cluster: b.Cluster, Node: j.node, Links: j.links, Witness: t.Document.Config.Nodes[at].Witness, Config: b.Configuration}
+	first := api.InitRequest{Cluster: b.Cluster, Node: j.node, Links: j.links, Witness: node.Witness, Config: configuration}
 	for _, sec := range b.Secrets {
 		if len(sec.Nodes) == 0 {
 			first.Secrets = append(first.Secrets, api.InitSecret{Name: sec.Name, Value: sec.Value})
@@ -412,9 +409,52 @@ func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.
 		s.printf("Secret %s is back.\n", sec.Name)
 	}
 	s.printf("Cluster %s is back, with %s as its first node.\n", b.Cluster, j.node)
-	for _, node := range t.Nodes {
-		if node != j.node {
-			s.printf("  %s: \"crm cluster token create %s\" here, \"crm cluster join TOKEN --node %s\" there\n", node, node, node)
+	if len(confined) > 0 {
+		s.printf("These start only where their profile is, by the meta-attribute %s: %s\n", cib.ProfileMeta, strings.Join(confined, " "))
+	}
+	for _, other := range t.Nodes {
+		if other != j.node {
+			s.printf("For %s, here:\n  crm cluster token create %[1]s\n", other)
+			s.printf("and there, with the backup and its key:\n  crm backup restore --settings --identity KEYFILE --node %s %s\n  crm cluster join TOKEN %s\n",
+				other, filepath.Base(o.planOptions.rest[0]), t.JoinOptions(other))
+		}
+	}
+	s.printf("Not in the backup:\n  %s\n", strings.Join(t.NotIn(b), "\n  "))
+	return nil
+}
+
+// backupNode finds the node of a backup that this machine becomes: the one that is named, or that of its host name.
+func backupNode(o *backupOptions, t *backup.Trial) (*cib.Node, error) {
+	if o.node == "" {
+		host, err := os.Hostname()
+		if err != nil {
+			return nil, err
+		}
+		o.node, _, _ = strings.Cut(host, ".")
+	}
+	if n := t.Document.Config.Node(o.node); n != nil {
+		return n, nil
+	}
+	return nil, hint(fmt.Errorf("the backup has no node %s; its nodes are %s", o.node, strings.Join(t.Nodes, ", ")), "--node NAME says which of them this machine becomes")
+}
+
+// restoreSettings brings back the files of a node, and has the daemon run with them.
+func (s *Shell) restoreSettings(c *call, cl *client.Client, b *backup.Content, node string) error {
+	for _, r := range b.Tested { // else require-tested would keep the services from starting
+		if err := s.storeReport(r); err != nil {
+			return err
+		}
+	}
+	written, err := s.machine().RestoreFiles(b, node)
+	for _, path := range written {
+		s.printf("%s is back.\n", path)
+	}
+	if err != nil {
+		return err
+	}
+	if slices.Contains(written, filepath.Join(s.folder("etc"), "quorated.toml")) { // it says where agents and secrets are, without which services fail
+		if err := s.startAnew(c.ctx, cl); err != nil {
+			return hint(fmt.Errorf("quorated runs without the settings that are back in quorated.toml: %w", err), "start quorated anew, then give the same command again")
 		}
 	}
 	return nil

@@ -38,6 +38,10 @@ func (s *Shell) sayData(o *backupOptions, b *backup.Content, name string) {
 		name = "--fetch " + o.fetch + " " + name
 	}
 	for _, d := range b.Data {
+		if d.Resource == backup.AuditData {
+			s.printf("The audit log of %s is in %s:\n  crm backup data --identity KEYFILE %s %s | tar -x\n", d.Node, d.File, name, d.Resource)
+			continue
+		}
 		s.printf("Data of %s (%s, taken on %s) are in %s. Where %s runs:\n  crm backup data --identity KEYFILE %s %s | %s restore\n", d.Resource, mebibytes(d.Bytes), d.Node, d.File, d.Resource,
 			name, d.Resource, filepath.Join(s.folder("etc"), backup.DataPrograms, d.Program))
 	}

@@ -125,6 +125,10 @@ func (s *Shell) drillLive(c *call, o *liveOptions, in policy.Input, snap *editor
 	if err := d.choose(c, o, snap.State, local, onlineNodes(in), list); err != nil {
 		return err
 	}
+	// The right to fence is checked for all nodes before the first loses a link; that to the report would be only afterwards.
+	if _, err := cl.Audits(c.ctx, audit.Query{Node: local.Node, Newest: true}); err != nil {
+		return fmt.Errorf("nothing was done, because the report is made from the audit log, which the role auditor may read: %w", explain(err))
+	}
 	if err := s.healthy(c.ctx); err != nil {
 		return err
 	}

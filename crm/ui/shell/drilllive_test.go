@@ -125,6 +125,15 @@ func TestDrill_Live(t *testing.T) {
 			c.refused("(config:read)", args...)
 		}
 		c.policy.Admins = admins
+		// The report is made from the audit log, which the role admin does not read: that is found before anything breaks.
+		c.must("configure", "delete", me.Username)
+		c.must("configure", "acl_target", me.Username, "admin")
+		c.policy.Admins = nil
+		c.refused("(audit:read)", "drill", "node", "n2", "--live", "--yes")
+		c.policy.Admins = admins
+		if len(asked) != 2 {
+			t.Errorf("without the right to the report it has asked %+v", asked[2:])
+		}
 	}
 	// Links that are back before the node was fenced: what ran there has run on.
 	c.mu.Lock()

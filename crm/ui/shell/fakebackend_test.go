@@ -81,6 +81,10 @@ func (b fakeBackend) Drill(_ context.Context, r api.DrillRequest, _ string) (api
 	return b.cluster.drill(r)
 }
 
+func (b fakeBackend) Machines(context.Context, bool) ([]api.Machine, error) {
+	return b.cluster.machines, nil
+}
+
 func (b fakeBackend) Builds(context.Context) ([]api.Build, error) {
 	return []api.Build{{Node: "n1", Modules: []string{"example.com/m@v1.2.0"}}}, nil
 }

@@ -9,6 +9,7 @@ import (
 	"math/big"
 	"time"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -31,12 +32,26 @@ func (s *Shell) cmdKeyRotate(c *call) error {
 	if err != nil {
 		return err
 	}
+	var clients []api.Certificate
+	if rotate.Authority {
+		if clients, err = cl.Certificates(c.ctx); err != nil {
+			s.warn("clients on other machines must renew their certificates, and cannot be listed: %v", explain(err))
+		}
+	}
 	if _, err := cl.Propose(c.ctx, &command.Entry{Kind: command.KindKeyRotate, KeyRotate: rotate}); err != nil {
 		return explain(err)
 	}
 	s.info("all nodes that are there have new keys within some minutes; \"crm key status\" shows it")
 	if rotate.Authority {
 		s.info("nodes that are off keep their way back until the authority is replaced once more")
+	}
+	for _, a := range clients {
+		if a.Renew != "" {
+			s.warn("%s is locked out with the certificate %s, which is two authorities old: crm access issue %[1]s", a.Name, a.ID)
+			continue
+		}
+		s.warn("%s must renew the certificate %s: it works until %s, or until the authority is replaced once more; crm access issue %[1]s",
+			a.Name, a.ID, a.Expires.Local().Format(time.DateOnly))
 	}
 	return nil
 }

@@ -27,8 +27,9 @@ import (
 // cluster is the replicated state of one node behind the real API server, without raft: entries are applied in
 // the order in which they come.
 type cluster struct {
-	t      testing.TB
-	socket string
+	machines []api.Machine
+	t        testing.TB
+	socket   string
 
 	mu         sync.Mutex // guards state, local and stopped
 	state      *command.State

@@ -7,15 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/crm/admin/auditproof"
-	"github.com/quorate/quorate/crm/admin/backup"
 	"github.com/quorate/quorate/crm/admin/drill"
 	"github.com/quorate/quorate/crm/admin/security"
 	"github.com/quorate/quorate/crm/audit"
+	"github.com/quorate/quorate/crm/base/plain"
 )
 
 func securityLevel() *level {
@@ -36,44 +34,24 @@ func (s *Shell) cmdScore(c *call) error {
 	if err != nil {
 		return err
 	}
-	l, err := cl.Local(c.ctx)
-	if err != nil {
-		return explain(err)
-	}
 	st, err := s.liveState(c.ctx)
 	if err != nil {
 		return err
 	}
-	f := &security.Facts{State: st, Local: l, Now: time.Now().UTC(), Metadata: s.metadataOf(c.ctx)}
-	if text, err := os.ReadFile(filepath.Join(s.folder("var"), backup.VerifiedFile)); err == nil {
-		if at, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
-			f.Backup = time.Unix(at, 0)
-		}
-	}
-	if info, err := os.Stat(filepath.Join(s.folder("var"), "forward")); err == nil {
-		f.Forwarded = info.ModTime()
+	f := &security.Facts{State: st, Now: time.Now().UTC(), Metadata: s.metadataOf(c.ctx)}
+	if f.Machines, err = cl.Machines(c.ctx, false); err != nil {
+		f.NoMachines = "the nodes were not asked: " + explain(err).Error()
 	}
 	if f.Gone, err = s.lostServices(c); err != nil {
 		f.Unsure = err.Error()
 	}
-	answers, silent, err := s.askAll(c.ctx, &auditQuery{Query: audit.Query{Verify: true}})
-	if err != nil {
-		return err
+	if f.Logs, _, err = s.askAll(c.ctx, &auditQuery{Query: audit.Query{Verify: true, Since: security.RecordsSince(f.Now)}}); err != nil {
+		f.NoLogs = err.Error()
 	}
-	for _, a := range answers {
-		if a.Bad != "" {
-			f.Logs = append(f.Logs, fmt.Sprintf("the audit log of %s was changed or is damaged: %s", auditproof.WhoseLog(&a), a.Bad))
-		}
-	}
-	for _, text := range silent {
-		s.warn("the audit log of %s", text)
-	}
-	if _, err := os.Stat(s.vulnerabilityFolder()); err == nil {
-		if v, err := s.vulnerabilities(c.ctx, s.vulnerabilityFolder()); err != nil {
-			s.warn("vulnerabilities are not looked up: %v", err)
-		} else {
-			f.Vulnerable = v.affected()
-		}
+	if v, err := s.vulnerabilities(c.ctx, s.vulnerabilityFolder()); err != nil {
+		f.NoVulnerabilities = "vulnerabilities were not looked up (crm security vulnerabilities): " + err.Error()
+	} else if f.Vulnerable = v.affected(); len(v.Silent) > 0 {
+		f.NoVulnerabilities = strings.Join(v.Silent, ", ") + " did not name its programs"
 	}
 	list := security.Score(f)
 	good := 0
@@ -90,8 +68,15 @@ func (s *Shell) cmdScore(c *call) error {
 				s.printf("ok     %s\n", x.Practice)
 				continue
 			}
-			s.printf("WRONG  %s\n", x.Practice)
-			s.printWrong(x.Wrong, x.Why, x.Mend)
+			verdict, lines := "WRONG", x.Wrong
+			if len(x.Wrong) == 0 {
+				verdict = "UNSURE"
+			}
+			for _, text := range x.Unchecked {
+				lines = append(lines, "not checked: "+text)
+			}
+			s.printf("%-6s %s\n", verdict, x.Practice)
+			s.printWrong(lines, x.Why, x.Mend)
 		}
 		s.printf("%d of %d practices are followed.\n", good, len(list))
 	}
@@ -104,7 +89,7 @@ func (s *Shell) cmdScore(c *call) error {
 // printWrong prints the body of a finding.
 func (s *Shell) printWrong(wrong []string, why, mend string) {
 	for _, w := range wrong {
-		s.printf("         %s\n", w)
+		s.printf("         %s\n", plain.Line(w))
 	}
 	s.printf("       Why it matters: %s\n       Mend it: %s\n", why, mend)
 }
