@@ -492,6 +492,14 @@ func (m *members) leaderCheck() {
 	m.n.con.rep.LeaderLost(m.n.now, role.Leader, voters)
 }
 
+// freeVote is called before a request for a vote. Raft ignores that while it has a leader, and each message of a leader that is gone
+// makes it one again. Followers that forget it at different moments would then never elect another.
+func (m *members) freeVote() {
+	if role := m.n.con.role; role.State == replica.Follower && role.Leader != 0 && m.leaderGone(role) {
+		m.n.con.rep.ForgetLeader(m.n.now)
+	}
+}
+
 // leaderGone reports whether the leader is dead, or runs as another process than the one that was elected: that
 // one leads no more, and nobody but its peers can tell raft so.
 func (m *members) leaderGone(role replica.Role) bool {

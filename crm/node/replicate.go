@@ -27,6 +27,9 @@ func (n *Node) Raft(now membership.Instant, wall time.Time, m *raftpb.Message) e
 		return n.takeReport(m)
 	}
 	n.learners.received(now, m)
+	if t := m.GetType(); t == raftpb.MsgPreVote || t == raftpb.MsgVote {
+		n.mem.freeVote()
+	}
 	err := n.con.rep.Step(now, m)
 	if err == nil {
 		n.mem.part.spoke(membership.RaftID(m.GetFrom()), now)

@@ -93,6 +93,18 @@ func (r *Replica) LeaderLost(now membership.Instant, leader membership.RaftID, r
 	})
 }
 
+// ForgetLeader has a follower forget its leader without campaigning, so that it may vote for another node.
+func (r *Replica) ForgetLeader(now membership.Instant) {
+	_ = r.guard("forget leader", func() error {
+		r.advance(now)
+		if err := r.rn.ForgetLeader(); err != nil {
+			return err
+		}
+		r.refresh()
+		return nil
+	})
+}
+
 // StillLeaderless repeats LeaderLost with the same voters, who may have applied more since. The turn that is planned stays.
 func (r *Replica) StillLeaderless(now membership.Instant, reachable []Voter) {
 	if r.campaignAt == 0 {
