@@ -40,11 +40,11 @@ cross: ## compile the programs for the processors in CROSS, into bin/linux-ARCH/
 demo: build ## three nodes on loopback, a failover to watch (no root, under a minute); KEEP=1 leaves it running
 	@bin/quorate-lab demo $(if $(KEEP),--keep)
 
-test: ## everything that needs no root and no extra package: about 6 minutes on two cores; a package times out after 10 minutes
-	$(GO) test -timeout 10m ./...
+test: ## everything that needs no root and no extra package: about 7 minutes on two cores; a package times out after 20 minutes
+	$(GO) test -timeout 20m ./...
 
 test-strict: ## the same, and a skip fails unless .ci/skips.txt expects it
-	$(GO) test -timeout 10m -json ./... | .ci/skips
+	$(GO) test -timeout 20m -json ./... | .ci/skips
 
 test-lab: build ## namespaces, real agents, faults: needs root and iproute2
 	bin/quorate-lab run

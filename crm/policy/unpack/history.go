@@ -149,7 +149,9 @@ func (u *unpacker) anonymousInstance(n *model.Node, clone *model.Resource, base 
 	if r == nil && !excess {
 		r = free
 	}
-	if r != nil && r.Requires != model.RequiresFencing && (!n.Online || n.Unclean) && !n.IsGuestKind() &&
+	h := n.State.Resource(base)
+	left := h != nil && h.Claimed && stoppedInOrder(n) // and so it still counts for clone-max
+	if r != nil && !left && r.Requires != model.RequiresFencing && (!n.Online || n.Unclean) && !n.IsGuestKind() &&
 		clone.Clone.Max != u.c.NodeCount() {
 		r = nil
 	}

@@ -117,7 +117,7 @@ func Simulate(stdio IO, args []string) int {
 		if err != nil {
 			return fail(exitNoSuch, "%v", err)
 		}
-		defer file.Close()
+		defer func() { _ = file.Close() }()
 		stdio.Out = file
 	}
 	// A large cluster has many thousand lines. What goes to the other stream keeps its place between them.
