@@ -411,7 +411,7 @@ func (m *members) look() []controller.NodeView {
 	}
 	for i := range out {
 		v := &out[i]
-		v.Reachable = v.Reachable && !m.n.self.awaits(v.Name, v.Incarnation, v.Boot)
+		v.Reachable = v.Reachable && !m.n.self.awaits(v.Name, v.Incarnation, v.Boot) && !m.n.fences.delaysJoin(v.Name, v.Incarnation)
 	}
 	return out
 }

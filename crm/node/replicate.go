@@ -23,6 +23,9 @@ func (n *Node) Raft(now membership.Instant, wall time.Time, m *raftpb.Message) e
 	if err := n.checkLineage(m); err != nil {
 		return err
 	}
+	if !n.votes.takesMessage(membership.RaftID(m.GetFrom())) {
+		return nil
+	}
 	if m.GetType() == msgReport {
 		return n.takeReport(m)
 	}
@@ -231,6 +234,7 @@ func (n *Node) applied(a applied) {
 		n.damped.Applied(n.con.state, time.Duration(n.now))
 	}
 	n.fences.applied()
+	n.mem.fencingsApplied(a.outcomes)
 	n.obeyStopAll(a.outcomes)
 	if n.started && n.released() && n.votes.mayGo() {
 		n.goodbye()

@@ -200,9 +200,7 @@ func (g *selfFence) countedOn() bool {
 	case !n.started && m.Boot != n.cfg.Boot:
 		return true // a fencing under way is about what ran before the boot
 	}
-	return !slices.ContainsFunc(n.con.state.Pending, func(p command.Pending) bool {
-		return p.Task == "stonith" && p.FenceOp != string(fencing.On) && p.Target == n.cfg.Name
-	})
+	return pendingFencing(n.con.state, n.cfg.Name) == nil
 }
 
 // report tells the cluster of the armed watchdog, or takes that back. Only with it does elapsed time prove anything.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -49,6 +50,8 @@ type votes struct {
 type proof struct {
 	running membership.Incarnation // of the process that was heard last before
 	at      membership.Instant
+	// excluded: that process began during the fencing and may have outlived it. The proof ends with its exclusion.
+	excluded bool
 }
 
 // order is a fencing of the other voter that this node decided on by itself.
@@ -62,6 +65,7 @@ type order struct {
 	yields  bool                   // it waits for nothing but a head start that may outlast the quorum timeout
 	asked   *controller.Question   // what the policy says to it; nil = not asked yet
 	pending *command.Pending       // set once it has begun
+	boot    string                 // of the target when a switch was asked; "" = none was, or it has taken part in raft since
 }
 
 func (v *votes) init(n *Node) {
@@ -82,7 +86,7 @@ func (v *votes) update() {
 	in := quorum.Input{Self: v.n.cfg.RaftID}
 	all := true
 	for _, id := range conf.Voters {
-		here := id == in.Self || v.n.mem.hears(id)
+		here := id == in.Self || v.n.mem.hears(id) && !v.excludes(id)
 		if here {
 			in.Present = append(in.Present, id)
 		}
@@ -271,7 +275,11 @@ func (v *votes) act() {
 		v.trouble = ""
 	}
 	if v.order != nil && !v.wants(v.order.target) {
+		excluded := v.excludes(v.order.target)
 		v.order = nil // if it has begun, it ends, and is told as what it was
+		if excluded {
+			v.update()
+		}
 	}
 }
 
@@ -340,6 +348,9 @@ func (v *votes) decided(a *controller.Answer) {
 		return
 	}
 	o.pending = &p
+	if v.n.fences.switches(p.Target) {
+		o.boot = v.n.fences.bootOf(p.Target)
+	}
 	v.n.fences.do(p)
 }
 
@@ -378,9 +389,10 @@ func (v *votes) fencingEnded(p *command.Pending, ok bool, detail string, running
 	if mem := v.n.con.state.Member(p.Target); ok && p.FenceOp != "on" && mem != nil {
 		view := v.n.mem.core.View()
 		target, _ := view.Member(membership.NodeID(mem.NodeID))
-		// Of a machine that was switched on again meanwhile it proves nothing any more.
-		if target.Incarnation == running {
-			v.fenced[membership.RaftID(mem.RaftID)] = proof{running: target.Incarnation, at: v.n.now}
+		id := membership.RaftID(mem.RaftID)
+		// Of a machine that was switched on again meanwhile it proves nothing any more, unless that was kept out of raft.
+		if excluded := own && v.excludes(id); excluded || target.Incarnation == running {
+			v.fenced[id] = proof{running: target.Incarnation, at: v.n.now, excluded: excluded}
 		}
 	}
 	switch {
@@ -418,6 +430,7 @@ func (v *votes) saved() {
 	if v.taking && !v.n.con.rep.Surviving() {
 		v.taking, v.recovered = false, true
 		clear(v.restated)
+		maps.DeleteFunc(v.fenced, func(_ membership.RaftID, p proof) bool { return p.excluded })
 		v.reconfigured()
 		v.n.mem.configure()
 	}

@@ -95,6 +95,7 @@ func (s *powerSwitch) run(m *machine, r *run) {
 	switch req.Operation {
 	case agents.OpOff, agents.OpReboot:
 		w.tell("%s asks the switch: %s %s", m.name, req.Operation, target)
+		w.hit("switch asked")
 		if s.kind == fenceDisk {
 			s.poison(m, r)
 			return
