@@ -65,6 +65,9 @@ func (u *upgrade) run(ctx context.Context) error {
 	if err := u.found(ctx); err != nil {
 		return err
 	}
+	if err := u.wait(ctx, demoStart, "the keys for secrets", func() error { return u.sealKeys(ctx) }); err != nil {
+		return err
+	}
 	if err := u.fill(); err != nil {
 		return err
 	}
@@ -123,6 +126,20 @@ func (u *upgrade) found(ctx context.Context) error {
 	for _, n := range demoNodes {
 		if err := u.enter(ctx, u.released, "upgrade", "alpha", n.name, n.address); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// sealKeys fails while a node has not reported the key to which secrets are sealed. It would get the secret later, which is a change.
+func (u *upgrade) sealKeys(ctx context.Context) error {
+	st, err := u.state(ctx)
+	if err != nil {
+		return err
+	}
+	for i := range st.Members {
+		if m := &st.Members[i]; len(m.Seal) == 0 {
+			return fmt.Errorf("%s has none yet", m.Name)
 		}
 	}
 	return nil
