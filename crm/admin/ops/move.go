@@ -116,6 +116,10 @@ func clearMoves(ctx context.Context, c admin.Cluster, r *Request) (*Result, erro
 			out.Constraints = append(out.Constraints, k.ID)
 			return true
 		})
+		if r.Node != "" && len(out.Constraints) == 0 { // a constraint may name a node that was removed since
+			_, err := nodeName(doc, r.Node)
+			return err
+		}
 		return nil
 	})
 }

@@ -21,6 +21,10 @@ const DefaultTimeout = 5 * time.Minute
 // pinTime is how long the constraints of a restart last, should nobody be left to remove them.
 const pinTime = time.Hour
 
+// stoppedForRestart is the target-role that a restart sets. Roles are read without regard to case, and a stop writes "Stopped". So the
+// restart can tell that somebody has stopped the resource meanwhile, and leaves it stopped.
+const stoppedForRestart = "stopped"
+
 // restarter has what a restart changes for a while, and what it expects.
 type restarter struct {
 	cluster admin.Cluster
@@ -207,7 +211,7 @@ func (s *restarter) stop(doc *cib.Document) error {
 			role, has := cib.Value(x.Meta, "target-role")
 			if (has || x == r) && !strings.EqualFold(role, "Stopped") {
 				s.roles[x.ID] = role
-				setOwn(doc, x, "target-role", "Stopped")
+				setOwn(doc, x, "target-role", stoppedForRestart)
 			}
 		})
 	}
@@ -218,7 +222,9 @@ func (s *restarter) stop(doc *cib.Document) error {
 func (s *restarter) release(doc *cib.Document) error {
 	removePlacements(doc, s.bans)
 	cib.EachResource(&doc.Config, func(x, _ *cib.Resource) {
+		now, _ := cib.Value(x.Meta, "target-role")
 		switch role, changed := s.roles[x.ID]; {
+		case now != stoppedForRestart:
 		case role != "":
 			setOwn(doc, x, "target-role", role)
 		case changed:
@@ -271,6 +277,9 @@ func (s *restarter) checkStopped(m *model.Cluster) error {
 func (s *restarter) checkStarted(m *model.Cluster) error {
 	var down []string
 	now := s.count(m, "")
+	if len(now)+len(s.running) == 0 {
+		return restartFailure(slices.Clone(s.ids), "did not run, and does not start")
+	}
 	for id, before := range s.running {
 		if now[id] < before {
 			down = append(down, id)
