@@ -19,7 +19,7 @@ func arriving(s *command.State, node string) bool {
 	for i := range nodes {
 		for j := range nodes[i].History {
 			h := &nodes[i].History[j]
-			if to := lastChange(h); to != nil && to.Operation == "migrate_to" && to.RC == 0 && to.MigrateTarget == node && !arrived(&s.Document.Status, h.ID, to) {
+			if to := command.LastChange(h); to != nil && to.Operation == "migrate_to" && to.RC == 0 && to.MigrateTarget == node && !arrived(&s.Document.Status, h.ID, to) {
 				return true
 			}
 		}
@@ -70,22 +70,8 @@ func (l *Leader) sentAway(a *transition.Action) bool {
 	if h == nil {
 		return false
 	}
-	last := lastChange(h)
+	last := command.LastChange(h)
 	return last != nil && last.Operation == "migrate_to" && last.RC == 0
-}
-
-// lastChange is the operation that changed a resource last on a node; nil = none did.
-func lastChange(h *cib.ResourceHistory) (last *cib.HistoryOp) {
-	for i := range h.Operations {
-		op := &h.Operations[i]
-		switch op.Operation {
-		case "start", "stop", "migrate_to", "migrate_from":
-			if last == nil || op.CallID > last.CallID {
-				last = op
-			}
-		}
-	}
-	return last
 }
 
 // arrived reports whether the target of a migration has taken part since: it finished it, or did something else with the resource.
@@ -94,6 +80,6 @@ func arrived(st *cib.Status, resource string, to *cib.HistoryOp) bool {
 	if h == nil {
 		return false
 	}
-	last := lastChange(h)
+	last := command.LastChange(h)
 	return last != nil && command.DecidedLater(last, to)
 }

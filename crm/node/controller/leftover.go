@@ -58,7 +58,7 @@ func activeByLog(s *command.State, node string) (here []string, elsewhere map[st
 		st := &s.Document.Status.Nodes[i]
 		for j := range st.History {
 			h := &st.History[j]
-			last := lastChange(h)
+			last := command.LastChange(h)
 			switch name := withoutInstance(h.ID); {
 			case st.Name == node && h.Active():
 				here = append(here, name)

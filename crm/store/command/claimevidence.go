@@ -3,7 +3,6 @@ package command
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 )
@@ -179,7 +178,7 @@ func (n *State) claimMonitored(p *Pending, r *Result, out *Outcome) {
 // it is active now. The history tells such a node by its starts and stops, so it is erased where the resource ran earlier.
 func (n *State) forgetFormerPlaces(ed *cib.Editor, resource string) {
 	for _, st := range ed.Document().Status.Nodes {
-		if lastAct(st.Resource(resource)) != nil && !n.Claim(resource, st.Name).Holds() {
+		if LastChange(st.Resource(resource)) != nil && !n.Claim(resource, st.Name).Holds() {
 			ed.DeleteHistory(ed.Node(st.Name, st.ID), resource)
 		}
 	}
@@ -264,7 +263,7 @@ func (n *State) claimForgotten(st *cib.NodeState, resource string, configured fu
 	if !c.Holds() || m == nil || !m.Online {
 		return
 	}
-	last := lastAct(st.Resource(resource))
+	last := LastChange(st.Resource(resource))
 	stopFailed := last != nil && last.Operation == "stop" && last.RC != rcOK
 	if c.State == ClaimUnprobed || !configured(resource) && (stopFailed || n.leavesRemovedAlone(st)) {
 		n.dropClaim(resource, st.Name, out)
@@ -333,6 +332,5 @@ func (s *State) confirmedResult(p *Pending, r *Result) *Result {
 
 // namesResource reports whether name is the id of a history, or the primitive of which that is an instance.
 func namesResource(name, id string) bool {
-	base, _, _ := strings.Cut(id, ":")
-	return name == id || name == base
+	return name == id || name == configuredID(id)
 }

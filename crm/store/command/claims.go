@@ -175,7 +175,7 @@ func (n *State) deriveClaims(out *Outcome) {
 				n.setClaim(Claim{Resource: h.ID, Node: st.Name, Promoted: known.promoted,
 					Class: h.Class, Provider: h.Provider, Type: h.Type, Digest: known.digest}, out)
 			}
-			if to := lastAct(h); to != nil && to.Operation == "migrate_to" && !n.tookPartSince(h.ID, to) {
+			if to := LastChange(h); to != nil && to.Operation == "migrate_to" && !n.tookPartSince(h.ID, to) {
 				n.setClaim(Claim{Resource: h.ID, Node: to.MigrateTarget, Source: st.Name,
 					Class: h.Class, Provider: h.Provider, Type: h.Type, Digest: to.OpDigest}, out)
 			}
@@ -187,8 +187,8 @@ func (n *State) deriveClaims(out *Outcome) {
 	out.DecisionNeeded = out.DecisionNeeded || len(n.UnsettledClaims()) > 0
 }
 
-// lastAct returns the newest start, stop or migration in a history, or nil.
-func lastAct(h *cib.ResourceHistory) (last *cib.HistoryOp) {
+// LastChange returns the newest start, stop or migration in a history, or nil.
+func LastChange(h *cib.ResourceHistory) (last *cib.HistoryOp) {
 	if h == nil {
 		return nil
 	}

@@ -74,7 +74,7 @@ func (s *State) lapsed(node string, unfenced bool) bool {
 
 // ranOn reports whether the cluster has started or stopped a resource on a node since that node joined.
 func (s *State) ranOn(resource, node string) bool {
-	return lastAct(s.Document.Status.Node(node).Resource(resource)) != nil
+	return LastChange(s.Document.Status.Node(node).Resource(resource)) != nil
 }
 
 // ClaimError refuses an action because its resource may be active, or promoted, on as many other nodes as it may be at all.
