@@ -2,9 +2,10 @@
 import os, shutil, subprocess
 
 import clients
+import examples
 from machines import HERE, Lab, run
 
-ADDRESS = "10.77.0.50"
+ADDRESS = examples.ADDRESS
 
 
 def both(first, op, then):
@@ -41,16 +42,17 @@ class Service:
 
 class Nginx(Service):
     name = "nginx"
-    exclusive = ("fs", "ip", "ngx")
-    order = (*both("fs", "start", "ip"), *both("ip", "start", "ngx"))
-    main, moved = "ngx", "web"
-    client, process, killed = clients.Web, "nginx: ", ("ngx",)
+    exclusive = ("fs", "vip", "nginx")
+    order = (*both("fs", "start", "vip"), *both("vip", "start", "nginx"))
+    main, moved = "nginx", "web"
+    client, process, killed = clients.Web, "nginx: ", ("nginx",)
     quick = ("kill", "power-off", "standby")
-    prepare = "mkdir -p /srv/web /var/log/nginx /var/lib/nginx"
-    text = f"""primitive fs ocf:noted:Filesystem params device=/dev/shared directory=/srv/web fstype=ext4 op monitor interval=10s timeout=40s op start timeout=60s op stop timeout=60s
-primitive ip ocf:noted:IPaddr2 params ip={ADDRESS} cidr_netmask=24 nic=eth0 op monitor interval=5s timeout=20s
-primitive ngx ocf:noted:nginx params configfile=/lab/nginx.conf op monitor interval=1s timeout=20s op start timeout=60s op stop timeout=60s
-group web fs ip ngx meta resource-stickiness=100
+    prepare = "mkdir -p /srv/web /var/log/nginx /var/lib/nginx; cp /lab/nginx.conf /etc/nginx/"
+    # The example, on top of a file system that only one machine may mount.
+    text = examples.read("web-server/web.crm") + """\
+primitive fs ocf:noted:Filesystem params device=/dev/shared directory=/srv/web fstype=ext4 op monitor interval=10s timeout=40s op start timeout=60s op stop timeout=60s
+colocation web-with-fs inf: web fs
+order fs-then-web Mandatory: fs web
 """
 
     def disks(self, lab):
@@ -84,31 +86,26 @@ class PostgreSQL(Service):
     client, process, killed = clients.PostgreSQL, "bin/postgres -D", ("pg", "pgip")
     quick = ("power-off",)
     data = "/var/lib/postgresql/main"
-    prepare = "mkdir -p /run/postgresql /var/lib/pgsql/tmp /var/log/postgresql; chown postgres:postgres /run/postgresql /var/lib/postgresql /var/lib/pgsql/tmp /var/log/postgresql"
+    prepare = """mkdir -p /run/postgresql /var/lib/pgsql/tmp /var/log/postgresql
+echo '*:*:*:replicator:secret' >/var/lib/postgresql/.pgpass; chmod 600 /var/lib/postgresql/.pgpass
+chown postgres:postgres /run/postgresql /var/lib/postgresql /var/lib/postgresql/.pgpass /var/lib/pgsql/tmp /var/log/postgresql"""
 
     def __init__(self):
-        self.bin = "/usr/lib/postgresql/" + max(os.listdir("/usr/lib/postgresql"), key=int) + "/bin"
-        self.text = f"""primitive pg ocf:noted:pgsql \\
-  params pgctl={self.bin}/pg_ctl psql=/usr/bin/psql pgdata={self.data} config={self.data}/postgresql.conf socketdir=/run/postgresql logfile=/var/log/postgresql/pg.log \\
-  rep_mode=sync node_list="@NODES@" master_ip={ADDRESS} restart_on_promote=false stop_escalate=10 primary_conninfo_opt="keepalives_idle=60 keepalives_interval=5 keepalives_count=5" xlog_check_count=1 \\
-  op start timeout=60s op stop timeout=60s op promote timeout=60s op demote timeout=60s op notify timeout=60s \\
-  op monitor timeout=60s interval=2s op monitor timeout=60s interval=3s role=Promoted
-clone pgc pg meta promotable=true promoted-max=1 clone-max=@SIZE@ notify=true
-primitive pgip ocf:noted:IPaddr2 params ip={ADDRESS} cidr_netmask=24 nic=eth0 op monitor interval=10s timeout=20s
-colocation pgip-with inf: pgip pgc:Promoted
-order pgip-up Mandatory: pgc:promote pgip:start symmetrical=false
-order pgip-down 0: pgc:demote pgip:stop symmetrical=false
-"""
+        self.bin = examples.postgresql_bin()
+        self.text = examples.read("postgresql/postgresql.crm")
 
     def disks(self, lab):
         disks = [f"{lab.dir}/disks/{n}{self.data}" for n in lab.nodes]
         os.makedirs(disks[0])
         shutil.chown(disks[0], "postgres", "postgres")
         run("runuser", "-u", "postgres", "--", f"{self.bin}/initdb", "-D", disks[0], "-A", "trust", "-N", cwd="/")
+        run("runuser", "-u", "postgres", "--", f"{self.bin}/postgres", "--single", "-D", disks[0], "postgres", cwd="/",
+            input="create role replicator replication login password 'secret'\n")
         with open(f"{disks[0]}/postgresql.conf", "a") as f:
-            f.write("listen_addresses = '*'\nshared_buffers = 16MB\nhot_standby = on\nwal_keep_size = 256MB\nwal_sender_timeout = 10s\nrestart_after_crash = off\n")
-        with open(f"{disks[0]}/pg_hba.conf", "a") as f:
-            f.write("host all all 10.77.0.0/24 trust\nhost replication all 10.77.0.0/24 trust\n")
+            f.write(examples.read("postgresql/replication.conf") + "shared_buffers = 16MB\n")
+        with open(f"{disks[0]}/pg_hba.conf", "w") as f:
+            # The client of the lab knows no passwords.
+            f.write("host all,replication postgres 10.77.0.0/24 trust\n" + examples.read("postgresql/pg_hba.conf"))
         for d in disks[1:]:
             os.makedirs(os.path.dirname(d))
             run("cp", "-a", disks[0], d)

@@ -16,12 +16,12 @@ def ledger(text):
 
 UP = """n1 fs start begins
 n1 fs start 0
-n1 ip start begins
-n1 ip start 0
-n1 ngx start begins
-n1 ngx start 0
+n1 vip start begins
+n1 vip start 0
+n1 nginx start begins
+n1 nginx start 0
 """
-DOWN = "\n".join(f"n1 {r} stop {how}" for r in ("ngx", "ip", "fs") for how in ("begins", "0")) + "\n"
+DOWN = "\n".join(f"n1 {r} stop {how}" for r in ("nginx", "vip", "fs") for how in ("begins", "0")) + "\n"
 
 
 class Judge(unittest.TestCase):
@@ -37,13 +37,13 @@ class Judge(unittest.TestCase):
         self.assertEqual(self.kinds(UP + UP.replace("n1", "n2")), ["overlap"])
 
     def test_order(self):
-        self.assertEqual(self.kinds("n1 fs start begins\nn1 ip start begins\nn1 fs start 0\nn1 ip start 0\n"), ["order"])
+        self.assertEqual(self.kinds("n1 fs start begins\nn1 vip start begins\nn1 fs start 0\nn1 vip start 0\n"), ["order"])
         self.assertEqual(self.kinds(UP + "n1 fs stop begins\nn1 fs stop 0\n"), ["order"])
 
     def test_restart(self):
-        self.assertEqual(self.kinds(UP + "n1 ngx stop begins\nn1 ngx stop 0\nn1 ngx start begins\nn1 ngx start 0\n", "crash", stops=()), ["restart"])
-        self.assertEqual(self.kinds(UP + "n1 ngx stop begins\nn1 ngx stop 0\nn1 ngx start begins\nn1 ngx start 0\n", "kill", stops=("ngx",)), [])
-        self.assertEqual(self.kinds(UP + "n1 ngx stop begins\nn1 ngx stop 0\n", victim="n2"), ["restart"])
+        self.assertEqual(self.kinds(UP + "n1 nginx stop begins\nn1 nginx stop 0\nn1 nginx start begins\nn1 nginx start 0\n", "crash", stops=()), ["restart"])
+        self.assertEqual(self.kinds(UP + "n1 nginx stop begins\nn1 nginx stop 0\nn1 nginx start begins\nn1 nginx start 0\n", "kill", stops=("nginx",)), [])
+        self.assertEqual(self.kinds(UP + "n1 nginx stop begins\nn1 nginx stop 0\n", victim="n2"), ["restart"])
 
     def test_fencing(self):
         self.assertEqual(self.kinds(UP + "n2 - fence reboot\n", "power-off"), ["fencing"])
