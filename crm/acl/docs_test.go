@@ -16,11 +16,11 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/security.md anew")
+var rewrite = flag.Bool("rewrite", false, "write the tables of docs/operating/roles.md anew")
 
 // The tables of the manual are those of this package, and the tests that it names exist.
 func TestManual(t *testing.T) {
-	const path = "../../docs/security.md"
+	const path = "../../docs/operating/roles.md"
 	data, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -48,12 +48,14 @@ func TestManual(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, practices, _ := strings.Cut(text, "## What is tested")
-	limits, err := os.ReadFile("../../docs/limits.md")
-	if err != nil {
-		t.Fatal(err)
+	practices := ""
+	for _, page := range []string{"security.md", "limits.md"} {
+		data, err := os.ReadFile("../../docs/" + page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		practices += string(data)
 	}
-	practices += string(limits)
 	for _, name := range slices.Concat(ContainedMeta, ContainedOperation) {
 		if !strings.Contains(text, "`"+name+"`") {
 			t.Errorf("%s does not list the option %s", path, name)
@@ -72,7 +74,7 @@ func TestManual(t *testing.T) {
 	}
 	for _, name := range regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(practices, -1) {
 		if !strings.Contains(tests.String(), "func "+name[1]+"(t *testing.T)") {
-			t.Errorf("%s names the test %s, which does not exist", path, name[1])
+			t.Errorf("security.md or limits.md names the test %s, which does not exist", name[1])
 		}
 	}
 }

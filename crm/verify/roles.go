@@ -18,7 +18,7 @@ func roles(doc *cib.Document) (out []cib.Problem) {
 		}
 		for _, right := range r.Rights {
 			if !slices.Contains(cib.ShippedRoles, right.Verb) && !acl.Allows(right.Verb) {
-				out = append(out, problem(cib.Error, r.Pos, where, "docs/security.md and \"crm acl show\" have the names", "there is nothing to allow that is called %q", right.Verb))
+				out = append(out, problem(cib.Error, r.Pos, where, "docs/operating/roles.md and \"crm acl show\" have the names", "there is nothing to allow that is called %q", right.Verb))
 			}
 		}
 	}

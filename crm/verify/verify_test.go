@@ -69,7 +69,7 @@ func TestProblems(t *testing.T) {
 		{"older property, misspelt", off + "property stonith-enabeld=true\nprimitive a lsb:x", []string{"warning: cluster properties: unknown property \"stonith-enabeld\" has no effect; did you mean stonith-enabled?"}},
 		{"broken agent", off + "primitive a ocf:test:Broken", []string{"warning: primitive a: the parameters are not checked: meta-data ended with 1"}},
 		{"role without meaning", off + "role ops allow frobnicate allow operator allow resource:*\nrole monitor allow admin", []string{
-			"error: acl-role ops: there is nothing to allow that is called \"frobnicate\"; docs/security.md and \"crm acl show\" have the names",
+			"error: acl-role ops: there is nothing to allow that is called \"frobnicate\"; docs/operating/roles.md and \"crm acl show\" have the names",
 			"warning: acl-role monitor: it takes the place of the shipped role monitor for everybody who has that; give it another name, unless that is what you want"}},
 		{"no metadata", off + "primitive a lsb:x params anything=1", nil},
 		{"unknown parameter", off + "primitive a ocf:test:Known params ip=1 stat=2", []string{"error: primitive a: agent ocf:test:Known has no parameter \"stat\"; did you mean \"state\"?"}},

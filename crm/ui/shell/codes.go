@@ -103,7 +103,7 @@ var errorCodes = []errorCode{
 			`choose another name, or "template delete %s"`}},
 	{"bad-template", "The template is not known, not filled in rightly, or in use.", "",
 		[]string{`"template list templates" lists them`, `"template new NAME TEMPLATE" begins one, "template load NAME" takes one`, `"template edit %s"`, "template delete %s force", "script show %s"}},
-	{"no-role", "There is no such role.", "docs/security.md lists those that are there from the start.", []string{"crm acl show"}},
+	{"no-role", "There is no such role.", "docs/operating/roles.md lists those that are there from the start.", []string{"crm acl show"}},
 
 	{codeNoCommand, "The word is no command of this level.", "`crm help` lists the levels; `crm help topics` has more.", []string{"there is %s"}},
 	{codeElsewhere, "The command is one of another shell, or of an older one. What it is for is done in another way here.", "", nil},
