@@ -29,14 +29,14 @@ func main() {
 				Name: "demo", Usage: "three nodes on loopback and a failover to watch; needs no root",
 				Flags: []cli.Flag{
 					&cli.BoolFlag{Name: "keep", Usage: "leave the cluster running and say how to talk to it"},
-					&cli.StringFlag{Name: "examples", Usage: "folder of the examples (default: beside the binaries' folder)"},
+					&cli.StringFlag{Name: "examples", Usage: "folder of the examples (default: those that are built in)"},
 				},
 				Action: demo,
 			},
 			{
 				Name: "upgrade", Usage: "three nodes on loopback, exchanged one by one from released versions to this one, back and again; needs no root", ArgsUsage: "FOLDER",
 				Description: "FOLDER has a folder with the binaries of each release; \"make test-upgrade\" builds them.",
-				Flags:       []cli.Flag{&cli.StringFlag{Name: "examples", Usage: "folder of the examples (default: beside the binaries' folder)"}},
+				Flags:       []cli.Flag{&cli.StringFlag{Name: "examples", Usage: "folder of the examples (default: those that are built in)"}},
 				Action:      upgrade,
 			},
 			{
@@ -215,12 +215,7 @@ func demoConfig(c *cli.Context) (lab.DemoConfig, error) {
 	if err != nil {
 		return lab.DemoConfig{}, err
 	}
-	bin := filepath.Dir(self)
-	examples := c.String("examples")
-	if examples == "" {
-		examples = filepath.Join(filepath.Dir(bin), "examples")
-	}
-	return lab.DemoConfig{Bin: bin, Examples: examples, Keep: c.Bool("keep"), Out: os.Stdout}, nil
+	return lab.DemoConfig{Bin: filepath.Dir(self), Examples: c.String("examples"), Keep: c.Bool("keep"), Out: os.Stdout}, nil
 }
 
 func demo(c *cli.Context) error {

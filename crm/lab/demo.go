@@ -14,12 +14,14 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/examples"
 )
 
 // DemoConfig describes the demo.
 type DemoConfig struct {
 	Bin      string // folder with quorated, crm and quorate-lab
-	Examples string // folder of the examples
+	Examples string // folder of the examples; "" stands for those that are built in
 	Keep     bool   // leave the cluster running
 	Out      io.Writer
 }
@@ -229,6 +231,13 @@ func (d *demo) enter(ctx context.Context, bin, cluster, first, node, address str
 
 // startWith starts the daemon of a node, with the programs in bin.
 func (d *demo) startWith(node, bin string) error {
+	if d.cfg.Examples == "" {
+		// The name is hidden because fence_demo lists the other folders as nodes.
+		d.cfg.Examples = filepath.Join(d.base, ".examples")
+		if err := examples.WriteDemo(d.cfg.Examples); err != nil {
+			return err
+		}
+	}
 	root := d.root(node)
 	etc := filepath.Join(root, "etc")
 	if err := os.MkdirAll(etc, 0o700); err != nil {
