@@ -17,7 +17,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
-.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-manual test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -56,6 +56,9 @@ lab-all: build ## every case of the lab with NODES (default 5) machines, SEEDS (
 test-services: build ## databases and web servers under Debian's agents on two and three machines, through faults: needs root (SHORT=1: the short form)
 	@python3 .ci/services/test_judge.py
 	@.ci/services/run $(if $(SHORT),--short) $(SERVICES)
+
+test-manual: build ## follows the tour and the guides on machines of namespaces: needs root, and the packages that test-services installs
+	@.ci/manual $(PAGES)
 
 # Released versions: each stays upgradable for good. Add the commit, and run .ci/release-state COMMIT.
 RELEASES = e06aad3 f22d065
