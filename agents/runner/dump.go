@@ -76,7 +76,7 @@ func (r *Runner) dump(ask Dump) (piece []byte, reply Dump, err error) {
 	d := r.dumps.list[ask.ID]
 	r.dumps.mu.Unlock()
 	if d == nil {
-		return nil, Dump{}, errors.New("no such dump goes on: nobody asked for its next piece in time")
+		return nil, Dump{}, errors.New("no such dump is running: nobody asked for its next piece in time")
 	}
 	d.idle.Reset(dumpIdle)
 	late := time.NewTimer(dumpWait)
@@ -168,7 +168,7 @@ func (r *Runner) beginDump(ask *Dump) (string, error) {
 	defer r.mu.Unlock()
 	if len(r.dumps.list) >= maxDumps || r.closed {
 		cancel()
-		return "", fmt.Errorf("%d dumps go on: at most %d", len(r.dumps.list), maxDumps)
+		return "", fmt.Errorf("%d dumps are running: at most %d", len(r.dumps.list), maxDumps)
 	}
 	if r.dumps.list == nil {
 		r.dumps.list = map[string]*dump{}

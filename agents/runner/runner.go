@@ -451,7 +451,7 @@ func (r *Runner) start(l *link, req agents.Request) {
 		defer cancel()
 		var res agents.Result
 		if overloaded {
-			res = agents.Refused(req, agents.StatusError, agents.RCGeneric, fmt.Sprintf("%d runs go on: at most %d", MaxRuns, MaxRuns))
+			res = agents.Refused(req, agents.StatusError, agents.RCGeneric, fmt.Sprintf("%d runs are under way: at most %d", MaxRuns, MaxRuns))
 			r.record(req, res, agents.Execution{}, nil)
 		} else {
 			res = r.run(ctx, req)

@@ -63,7 +63,7 @@ func main() {
 				Action: run,
 			},
 			{
-				Name: "all", Usage: "every case with several sizes of clusters and seeds, with a report; started again it goes on where it was stopped; needs root", ArgsUsage: "[CASE...]",
+				Name: "all", Usage: "every case with several sizes of clusters and seeds, with a report; it resumes after an interruption; needs root", ArgsUsage: "[CASE...]",
 				Flags: []cli.Flag{
 					&cli.IntSliceFlag{Name: "nodes", Value: cli.NewIntSlice(5), Usage: "machines of the clusters; may be given several times"},
 					&cli.IntFlag{Name: "seeds", Value: 3, Usage: "how often each case runs, each time with another seed"},

@@ -23,7 +23,7 @@ const (
 	NodeAttribute      Verb = "node:attribute" // transient node attributes
 	HistoryForget      Verb = "history:forget" // cleanup and refresh
 	FenceRequest       Verb = "fence:request"  // have a node fenced
-	FenceConfirm       Verb = "fence:confirm"  // vouch that a node is down
+	FenceConfirm       Verb = "fence:confirm"  // confirm that a node is down
 	TicketWrite        Verb = "ticket:write"
 	MemberRemove       Verb = "member:remove"
 	MemberStop         Verb = "member:stop" // stop the daemon of this node in order
@@ -79,7 +79,7 @@ var Verbs = []VerbInfo{
 	{SecretWrite, "store and remove secrets", "secret:NAME", "admin"},
 	{SecretRefer, "have a parameter refer to a secret", "KIND:NAME as behind ref:", "admin"},
 	{ClusterFeature, "raise the feature level", "", "admin"},
-	{ClusterRecover, "have the cluster go on without a majority", "", "admin"},
+	{ClusterRecover, "have the cluster continue without a majority", "", "admin"},
 	{ClusterInit, "make or join a cluster", "", ""},
 	{AgentRead, "read agents' metadata", "", "reader admin"},
 	{AgentConfigure, "configure what an agent does", "agents, such as ocf:heartbeat:*, and template:ID, alert:PATH, backup:PROGRAM", "admin"},
@@ -103,7 +103,7 @@ var RoleHelp = map[string]string{
 	"monitor":  "sees what runs where, without parameters",
 	"reader":   "sees status and configuration, as members of read-group do",
 	"operator": "starts, stops, moves and cleans up resources; standby and maintenance",
-	"fencer":   "has nodes fenced, and vouches that they are down",
+	"fencer":   "has nodes fenced, and confirms that they are down",
 	"admin":    "everything but roles and tokens; whoever configures agents that run as root is root",
 	"security": "roles, join tokens, the audit log; no resources, but who gives roles can give himself any",
 	"auditor":  "reads the audit log, the configuration and who may do what; changes nothing",

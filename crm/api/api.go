@@ -71,7 +71,7 @@ var Endpoints = []Endpoint{
 	{"POST", PathPropose, "", "propose a log entry; the verb is the entry's"},
 	{"POST", PathToken, acl.TokenIssue, "issue a join token"},
 	{"POST", PathStop, acl.MemberStop, "leave in order and stop this node; with all=1 all members that are online, from feature level 4 on"},
-	{"POST", PathRecover, acl.ClusterRecover, "go on as the only voter; the named nodes are off"},
+	{"POST", PathRecover, acl.ClusterRecover, "continue as the only voter; the named nodes are off"},
 	{"POST", PathInit, acl.ClusterInit, "make a new cluster with this node"},
 	{"POST", PathJoin, acl.ClusterInit, "join a cluster with a token"},
 	{"GET", PathMetadata, acl.AgentRead, "metadata of an agent, ?agent=class:provider:type"},

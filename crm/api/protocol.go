@@ -299,7 +299,7 @@ var ErrorCodes = []ErrorCode{
 	{CodeDenied, 403, "the caller may not do that", `"crm acl explain" lists what you may do`},
 	{CodeNotFound, 404, "there is no such thing", "ask for the list first"},
 	{CodeConflict, 409, "somebody changed the same object meanwhile", "fetch it, and make the change again"},
-	{CodeState, 409, "it does not fit the present state of the node or cluster", `mend what the message names; "crm cluster status" shows the state`},
+	{CodeState, 409, "it does not fit the present state of the node or cluster", `fix what the message names; "crm cluster status" shows the state`},
 	{CodeRefused, 422, "the cluster refused the change, and nothing was changed", "correct what the message names"},
 	{CodeBusy, 429, "the caller, or all users together, have too many connections or streams open", "close some"},
 	{CodeInternal, 500, "a fault of the daemon", "its log has more; please report it"},

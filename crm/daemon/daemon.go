@@ -219,7 +219,7 @@ func (p *process) leave() bool {
 	if inst == nil {
 		return false
 	}
-	inst.log.Info("stopping in order: services move away first")
+	inst.log.Info("stopping in order: resources move to other nodes first")
 	inst.loop.post(func() { inst.loop.n.Leave(inst.loop.now(), time.Now()) })
 	return true
 }

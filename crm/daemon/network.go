@@ -489,7 +489,7 @@ func refusal(e stream.Report) string {
 	}
 	if e.Node != 0 && closedByPeer(e.Err) {
 		// That is all that a machine says to an address that is not in its list of members.
-		return "it takes no connection from this node: it is of another cluster, or does not have this node and its address among its members; a node that was removed is told so while a join token is open"
+		return "it takes no connection from this node: it is of another cluster, or does not have this node and its address among its members; a node that was removed is notified while a join token is open"
 	}
 	return ""
 }
@@ -767,7 +767,7 @@ func (n *network) describe(out *api.Local) {
 	}
 	if n.moved() && out.Waits != "" {
 		out.Waits = fmt.Sprintf("this machine has none of the addresses of %s, and members answer no other: give it one of them. "+
-			"If it was removed, it is told as soon as a join token is open (\"crm cluster token create\" on a member)", n.d.name)
+			"If it was removed, it is notified as soon as a join token is open (\"crm cluster token create\" on a member)", n.d.name)
 	}
 	if text := n.doubts(); text != "" && !out.Quorate {
 		out.Waits = text // to recover without the others would be wrong

@@ -155,14 +155,14 @@ func (p *peerRequests) answer(ctx context.Context, from membership.NodeID, m *pe
 	if len(m.Copies) > 0 {
 		data, err := p.d.copies.Ask(ctx, m.Copies)
 		if err != nil {
-			p.d.log.Warn("copies of audit logs are not told to another member", "error", err)
+			p.d.log.Warn("copies of audit logs are not sent to another member", "error", err)
 		}
 		return data
 	}
 	if len(m.Audit) > 0 {
 		data, err := p.auditHere(ctx, m.Audit)
 		if err != nil {
-			p.d.log.Warn("the audit log is not told to another member", "error", err)
+			p.d.log.Warn("the audit log is not sent to another member", "error", err)
 		}
 		return data
 	}
@@ -196,7 +196,7 @@ func (p *peerRequests) answer(ctx context.Context, from membership.NodeID, m *pe
 	}
 	data, err := peer.Pack(what)
 	if err != nil || len(data) > peer.MaxPacked {
-		p.d.log.Warn("decisions are not told to another member", "bytes", len(data), "error", err)
+		p.d.log.Warn("decisions are not sent to another member", "bytes", len(data), "error", err)
 		return nil
 	}
 	return data

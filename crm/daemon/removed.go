@@ -43,7 +43,7 @@ var (
 	// errRemoved ends the loop of a node that has seen its own removal.
 	errRemoved = errors.New("this node was removed from the cluster; to join again, start quorated and use a new join token (crm cluster join TOKEN)")
 	// errDismissed ends the loop of a node that the members do not take back.
-	errDismissed = errors.New("this node was removed from the cluster while it was away: it stops what it runs")
+	errDismissed = errors.New("this node was removed from the cluster while it was offline: it stops what it runs")
 )
 
 // removal is what a node keeps about its removal.

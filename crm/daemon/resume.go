@@ -49,7 +49,7 @@ func (m *resumeMark) keep(holds bool, now time.Duration) error {
 	case !holds && m.written != 0:
 		m.written = 0
 		if err := os.Remove(m.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("the next process would go on as if this one had been killed: %w", err)
+			return fmt.Errorf("the next process would continue as if this one had been killed: %w", err)
 		}
 	}
 	return nil

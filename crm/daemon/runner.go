@@ -208,7 +208,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	}}
 	serving = true
 	if err := notify("READY=1"); err != nil {
-		log.Warn("systemd is not told of the start", "error", err)
+		log.Warn("systemd is not notified of the start", "error", err)
 	}
 	for again := true; again; {
 		stopRemoved(ctx, p, run, keeper, log)
@@ -224,7 +224,7 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		err = &ConfigError{cfg.fenced(ctx, p, end.Code == exitPanic, run, launcher, keeper, log)}
 	}
 	if err := notify("STOPPING=1"); err != nil {
-		log.Warn("systemd is not told of the stop", "error", err)
+		log.Warn("systemd is not notified of the stop", "error", err)
 	}
 	if _, aerr := auditLog.Append("daemon-stop", map[string]any{"pid": os.Getpid()}, true); aerr != nil {
 		log.Error("audit log", "error", aerr)

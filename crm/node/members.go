@@ -185,7 +185,7 @@ func (m *members) checkTimings(e *command.Entry) error {
 	was := timing.Contradictions(s.Document)
 	for _, text := range timing.Contradictions(doc) {
 		if !slices.Contains(was, text) {
-			return &command.NetworkError{Text: text + "; nothing was changed, and --force goes on"}
+			return &command.NetworkError{Text: text + "; nothing was changed, and --force overrides this"}
 		}
 	}
 	return nil
@@ -310,7 +310,7 @@ func (m *members) noteLink(e membership.LinkChanged) {
 		fields = append(fields, "latency", a.Quality.RTT.Round(time.Microsecond), "loss", fmt.Sprintf("%d%%", a.Quality.Loss))
 	}
 	if a.Suppressed > 0 {
-		fields = append(fields, "changes not told before", a.Suppressed)
+		fields = append(fields, "changes not logged before", a.Suppressed)
 	}
 	m.n.note(level, "link is "+a.To.String(), fields...)
 }

@@ -453,7 +453,7 @@ var ErrPanic = errors.New("this machine is reset, as fencing-reaction=panic or a
 
 // ErrFenced says that the cluster holds this node for fenced although it runs. It must stop all that it runs and end. A new process is
 // admitted, and what runs here is probed.
-var ErrFenced = errors.New("this node was fenced, or vouched for as down, and is still there: the fence device did not do what it said")
+var ErrFenced = errors.New("this node was fenced, or confirmed as down, and is still running: the fence device did not do what it said")
 
 // ErrStorageHangs says that the disk does not answer. A node that cannot keep anything is worse than one that is gone.
 var ErrStorageHangs = errors.New("the storage has not answered")

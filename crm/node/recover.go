@@ -32,7 +32,7 @@ func (n *Node) Waits() string {
 	}
 	if older, _ := n.con.rep.Missing(); older {
 		if names := v.absent(); len(names) > 0 {
-			return fmt.Sprintf("what is stored here is an older copy of this node, and it may lack changes that the others have: it takes no part in votes until it has heard of %s; when you have seen for yourself that what is away is off, for good: crm cluster recover %[1]s",
+			return fmt.Sprintf("what is stored here is an older copy of this node, and it may lack changes that the others have: it takes no part in votes until it has heard of %s; when you have seen for yourself that the missing nodes are off for good: crm cluster recover %[1]s",
 				strings.Join(names, " "))
 		}
 		return "what is stored here is an older copy of this node: it takes no part in votes until it has caught up with a leader"
@@ -47,7 +47,7 @@ func (n *Node) Waits() string {
 		return "this node is taking over as the only voter"
 	}
 	away := strings.Join(v.away(), " ")
-	advice := "when you have seen for yourself that what is away is off, for good: crm cluster recover " + away
+	advice := "when you have seen for yourself that the missing nodes are off for good: crm cluster recover " + away
 	switch {
 	case !slices.Contains(v.conf.Voters, n.cfg.RaftID):
 		return fmt.Sprintf("this node does not vote and hears no leader: it waits for %s; %s", away, advice)
@@ -107,13 +107,13 @@ func (n *Node) Recover(now membership.Instant, wall time.Time, dead []string, ac
 	}
 	gone := len(v.away())
 	remove = !v.missesNothing() || gone >= quorum.Needed(len(v.conf.Voters))
-	how := "this node goes on as the only voter by the word of an administrator"
+	how := "this node continues as the only voter on an administrator's confirmation"
 	if v.majority() {
 		var ids []membership.RaftID
 		for _, name := range dead {
 			ids = append(ids, membership.RaftID(n.con.state.Member(name).RaftID))
 		}
-		how, remove, err = "older copies go on by the word of an administrator", true, n.con.rep.Waive(now, ids)
+		how, remove, err = "older copies continue on an administrator's confirmation", true, n.con.rep.Waive(now, ids)
 	} else if err = n.con.rep.Survive(now); err == nil {
 		v.taking = true
 	}
@@ -150,12 +150,12 @@ func (v *votes) mayRecover(dead []string) error {
 	}
 	for _, name := range v.away() {
 		if !slices.Contains(dead, name) {
-			return fmt.Errorf("voter %s is away, too: name it if it is off, else wait for it", name)
+			return fmt.Errorf("voter %s is offline, too: name it if it is off, else wait for it", name)
 		}
 	}
 	for _, name := range v.absent() {
 		if older && !slices.Contains(dead, name) {
-			return fmt.Errorf("node %s is away, too, and may have changes that this older copy lacks: start it, or name it if it is off for good", name)
+			return fmt.Errorf("node %s is offline, too, and may have changes that this older copy lacks: start it, or name it if it is off for good", name)
 		}
 	}
 	if v.majority() {
@@ -167,7 +167,7 @@ func (v *votes) mayRecover(dead []string) error {
 		case here(p.State) && p.Applied > n.con.rep.Applied():
 			return fmt.Errorf("node %s knows more (entry %d, this node has %d): recover there", name, p.Applied, n.con.rep.Applied())
 		case p.Applied > n.con.rep.Hello().Last && !slices.Contains(dead, name):
-			return fmt.Errorf("node %s is away, too, and knew more (entry %d, this node has %d): start it and recover there, or name it if it is off for good", name, p.Applied, n.con.rep.Applied())
+			return fmt.Errorf("node %s is offline, too, and knew more (entry %d, this node has %d): start it and recover there, or name it if it is off for good", name, p.Applied, n.con.rep.Applied())
 		}
 	}
 	return nil

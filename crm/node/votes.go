@@ -422,7 +422,7 @@ func (v *votes) takeOver() {
 	for id := range v.fenced {
 		v.outlived = v.n.nameOf(id)
 	}
-	v.n.note(Warn, "this node goes on as the only voter", "former voters", len(v.conf.Voters))
+	v.n.note(Warn, "this node continues as the only voter", "former voters", len(v.conf.Voters))
 }
 
 // saved looks whether the replica has become the only voter.

@@ -34,8 +34,8 @@ func TestRecover(t *testing.T) {
 		dead []string
 		want string
 	}{
-		{nil, "is away, too"},
-		{away[:1], "is away, too"},
+		{nil, "is offline, too"},
+		{away[:1], "is offline, too"},
 		{append([]string{"nobody"}, away...), "no node is called"},
 		{append([]string{p.name}, away...), "is this node"},
 	} {

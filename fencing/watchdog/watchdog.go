@@ -77,7 +77,7 @@ func (k *Keeper) FeedUntil(until time.Duration) error {
 		return errors.New("this machine is about to be reset")
 	}
 	if k.now() >= until {
-		return errors.New("the permission to feed the watchdog came too late")
+		return errors.New("the permission to send the watchdog a keepalive came too late")
 	}
 	if k.Unallowed != nil && (k.other == 0 || k.dev == nil && k.now() >= k.other) {
 		return k.Unallowed
@@ -174,12 +174,12 @@ func (k *Keeper) feed(hungry bool) bool {
 	}
 	if !k.ended && k.now() < max(k.until, k.other) {
 		if err := k.feedDevice(); err != nil {
-			k.say("the watchdog is not fed", err)
+			k.say("the watchdog did not take a keepalive", err)
 		}
 		return false
 	}
 	if !hungry {
-		k.say(fmt.Sprintf("the cluster has not counted on this node for too long, or it hangs: the watchdog is not fed any more and resets this machine within %v", k.time), nil)
+		k.say(fmt.Sprintf("the cluster has not counted on this node for too long, or it hangs: the watchdog gets no more keepalives and resets this machine within %v", k.time), nil)
 	}
 	return true
 }

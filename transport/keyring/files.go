@@ -119,7 +119,7 @@ func checkAccess(path string, info fs.FileInfo, uid uint32, forbidden fs.FileMod
 	}
 	st, ok := info.Sys().(*syscall.Stat_t)
 	if !ok {
-		return &PermissionError{path, "its owner can't be told", "on a file system with owners"}
+		return &PermissionError{path, "its owner is not known", "on a file system with owners"}
 	}
 	if st.Uid != uid {
 		return &PermissionError{path, fmt.Sprintf("it belongs to user %d", st.Uid), fmt.Sprintf("of user %d, as which this process runs", uid)}

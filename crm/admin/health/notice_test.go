@@ -54,7 +54,7 @@ func TestNotices(t *testing.T) {
 		}, levelAct, "clearstate", []string{"cannot fence gamma: no device", "crm node clearstate gamma"}},
 		{"without quorum", func(o *Outlook, gamma *model.Node) {
 			gamma.Unclean, o.Quorate, o.State.Fencing = true, false, nil
-			o.Local.Waits = "1 of 3; when you have seen for yourself that what is away is off, for good: crm cluster recover beta gamma"
+			o.Local.Waits = "1 of 3; when you have seen for yourself that the missing nodes are off for good: crm cluster recover beta gamma"
 		}, levelAct, "", []string{"cannot fence gamma", "Bring the nodes back"}},
 	} {
 		o := lostNode()

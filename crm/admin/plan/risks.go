@@ -62,7 +62,7 @@ func settingRisks(now, then *cib.Document) []string {
 func risks(base *editor.Snapshot, doc *cib.Document) []string {
 	var out []string
 	if q := cib.EffectiveProperty(doc, "no-quorum-policy"); q == "ignore" {
-		out = append(out, "no-quorum-policy=ignore: a part without quorum goes on")
+		out = append(out, "no-quorum-policy=ignore: a part without quorum continues")
 	}
 	if cib.IsTrue(cib.EffectiveProperty(doc, "maintenance-mode")) {
 		out = append(out, "maintenance-mode is on: nothing is started, stopped or watched")

@@ -41,7 +41,7 @@ var lints = []struct {
 		return when(!cib.IsTrue(cib.EffectiveProperty(f.State.Document, "startup-fencing")), "startup-fencing is off")
 	}},
 	{"quorum", High, "both parts of a split cluster run the same services", "crm configure property no-quorum-policy=stop", withoutQuorum},
-	{"ignored-stop", High, "a service that did not stop is started elsewhere, too", "crm configure edit RESOURCE ; take on-fail=ignore away", services("failed stops are ignored", func(c *cib.Configuration, r *cib.Resource, _ []cib.AttributeSet) bool {
+	{"ignored-stop", High, "a service that did not stop is started elsewhere, too", "crm configure edit RESOURCE ; remove on-fail=ignore", services("failed stops are ignored", func(c *cib.Configuration, r *cib.Resource, _ []cib.AttributeSet) bool {
 		onFail, _ := cib.Value(c.OpDefaults, "on-fail")
 		for _, op := range r.Operations.List {
 			if op.Name == "stop" {

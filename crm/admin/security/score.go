@@ -67,7 +67,7 @@ var practices = []struct {
 	{"6 intrusion detection", "a changed program or agent runs as root on the next operation, and a series of refusals or failures may be an attack", "crm audit show ; then, if it was you: crm node status-attr NODE delete NAME", changed, offline},
 	{"7 isolation", "the loss of one cable or switch cuts a node off, and it is fenced", "crm configure node NAME ... ; see docs/operating/configuration.md", links, nil},
 	{"8 backup", "after a fire the cluster would be made again from memory", "crm backup create", backups, nil},
-	{"9 central logs and alerts", "a log on the machine that is broken into, and a failure that nobody is told of, help nobody", "crm audit forward TARGET ; crm configure alert NAME PROGRAM", checkForwarding, silentMachines},
+	{"9 central logs and alerts", "a log on the machine that is broken into, and a failure that nobody is notified of, help nobody", "crm audit forward TARGET ; crm configure alert NAME PROGRAM", checkForwarding, silentMachines},
 	{"10 prepared for disasters", "these services stay down until somebody acts", "crm drill", prepared, unsure},
 }
 
@@ -180,7 +180,7 @@ func unfenced(f *Facts) (wrong []string) {
 }
 
 func withoutQuorum(f *Facts) []string {
-	return when(cib.EffectiveProperty(f.State.Document, "no-quorum-policy") == "ignore", "a part without quorum goes on (no-quorum-policy=ignore)")
+	return when(cib.EffectiveProperty(f.State.Document, "no-quorum-policy") == "ignore", "a part without quorum continues (no-quorum-policy=ignore)")
 }
 
 func audited(f *Facts) (wrong []string) {
@@ -254,7 +254,7 @@ func checkForwarding(f *Facts) (wrong []string) {
 }
 
 func unalerted(f *Facts) []string {
-	return when(len(f.State.Document.Config.Alerts) == 0, "no alert tells anybody of failures")
+	return when(len(f.State.Document.Config.Alerts) == 0, "no alert notifies anybody of failures")
 }
 
 func prepared(f *Facts) []string {

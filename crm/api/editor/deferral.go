@@ -20,7 +20,7 @@ func DescribeDeferral(d *api.Deferral) string {
 	case d.Node != "":
 		what += " on " + d.Node
 	}
-	text := fmt.Sprintf("%s waits: %s; it goes on when %s", what, d.Text, d.Ends)
+	text := fmt.Sprintf("%s waits: %s; it continues when %s", what, d.Text, d.Ends)
 	if !d.Until.IsZero() {
 		text += fmt.Sprintf(" (at %s)", d.Until.Local().Format(time.TimeOnly))
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // errLastHolder refuses to take the role security from the last one who has it.
-var errLastHolder = errors.New("nobody but root would have the role security any more: of those who have it in the configuration, none exists here. Give it to a user of this node first, or go on with \"crm --force\"")
+var errLastHolder = errors.New("nobody but root would have the role security any more: of those who have it in the configuration, none exists here. Give it to a user of this node first, or override this with \"crm --force\"")
 
 // keepsHolder refuses a change after which nobody who exists may change who may do what, where there was one. Each node that applies the change
 // looks at the names again, but not at the users: they may differ from node to node.

@@ -20,7 +20,7 @@ func TestTwoNodes(t *testing.T) {
 			hits[k] += v
 		}
 	}
-	for _, name := range []string{"this node goes on as the only voter", "fenced", "node left", "partition", "cold start"} {
+	for _, name := range []string{"this node continues as the only voter", "fenced", "node left", "partition", "cold start"} {
 		if hits[name] == 0 {
 			t.Errorf("no seed had %q", name)
 		}

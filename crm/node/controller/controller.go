@@ -140,7 +140,7 @@ type tail struct {
 	progress   *transition.Progress
 	transition uint64
 	inFlight   map[command.ActionID]int
-	kept       map[string]bool // resources for which it goes on all the same, by familyName
+	kept       map[string]bool // resources for which it commits all the same, by familyName
 }
 
 // DecisionRecord tells of a decision that was made, for the log and for crm explain.

@@ -371,7 +371,7 @@ func (m *Member) ownFencing(p command.Pending, target string, incarnation uint64
 	p.Node, p.Incarnation, p.Since = m.cfg.Node, m.cfg.Incarnation, wall.Unix()
 	p.Target, p.TargetIncarnation = target, incarnation
 	if p.Reason == "" && p.Actor == "" {
-		p.Reason = "one of two voters is gone, the other goes on when it is off"
+		p.Reason = "one of two voters is gone, the other continues when it is off"
 	}
 	m.fences[p.ID] = p
 	return p

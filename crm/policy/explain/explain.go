@@ -381,7 +381,7 @@ func (in *Instance) again(r *model.Resource) []string {
 	failed := []string{kindName(model.OriginFailures), kindName(model.OriginFailedOperation)}
 	for i := range in.Scores {
 		if slices.ContainsFunc(in.Scores[i].Contributions, func(c Contribution) bool { return c.Score <= model.MinInfinity && slices.Contains(failed, c.Kind) }) {
-			return []string{fmt.Sprintf("Mend what made it fail; \"crm resource cleanup %s\" then has it tried again.", cmp.Or(r.ConfigID, r.ID))}
+			return []string{fmt.Sprintf("Fix what made it fail; \"crm resource cleanup %s\" then has it tried again.", cmp.Or(r.ConfigID, r.ID))}
 		}
 	}
 	return nil

@@ -227,7 +227,7 @@ func quorumSentence(c *model.Cluster, r *model.Resource) string {
 	const text = "This partition has no quorum, and the property no-quorum-policy is "
 	switch c.Options.QuorumPolicy {
 	case model.QuorumFreeze:
-		return text + "freeze: what runs goes on, and nothing new is started."
+		return text + "freeze: what runs keeps running, and nothing new is started."
 	case model.QuorumDemote:
 		return text + "demote: nothing is started, and what is promoted is demoted."
 	case model.QuorumFence:

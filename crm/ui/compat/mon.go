@@ -113,7 +113,7 @@ func (o *monOptions) table() []option {
 		{short: 's', long: "simple-status", help: "one line for a monitoring system", set: flag(&o.simple)},
 		{short: 'i', long: "interval", value: true, arg: "TIME", help: "how often to look, such as 5s; default 5 seconds", set: o.setInterval},
 		{short: '1', long: "one-shot", help: "show the status once", set: flag(&o.once)},
-		{short: 'd', long: "daemonize", help: "go on in the background; needs --output-to", set: flag(&o.daemon)},
+		{short: 'd', long: "daemonize", help: "continue in the background; needs --output-to", set: flag(&o.daemon)},
 		{short: 'p', long: "pid-file", value: true, arg: "FILE", help: "where the process id of the background process goes", set: text(&o.pid)},
 		{short: 'E', long: "external-agent", value: true, arg: "FILE", help: "not served: configure an alert instead, which the cluster itself runs", set: text(&o.agent)},
 		{short: 'e', long: "external-recipient", value: true, arg: "RECIPIENT", help: "not served, like -E", set: text(&o.recipient)},

@@ -47,7 +47,7 @@ func quorumTool(stdio IO, args []string) int {
 		return exitOK
 	}
 	if expected != "" {
-		return f.fail(exitError, "the cluster counts its voters itself; when most are lost for good, \"crm cluster recover\" goes on without them")
+		return f.fail(exitError, "the cluster counts its voters itself; when most are lost for good, \"crm cluster recover\" continues without them")
 	}
 	q.device = device
 	if order == "n" {

@@ -33,7 +33,7 @@ func reportWords(f *frame, args []string) (words []string, code int, done bool) 
 		{short: 'S', long: "single-node", help: "accepted: no other node is logged in to", set: ignore},
 		{short: 'd', long: "as-directory", help: "leave a folder instead of an archive", set: flag(&folder)},
 		{long: "dest", value: true, arg: "DEST", help: "name of the archive or folder, as the argument DEST", set: text(&dest)},
-		{short: 'l', long: "logfile", value: true, arg: "FILE", help: "not collected: give the file away beside the report", set: list(&logs)},
+		{short: 'l', long: "logfile", value: true, arg: "FILE", help: "not collected: send the file with the report", set: list(&logs)},
 		{short: 'p', value: true, arg: "PATTERN", help: "not served: parameters with secret names are masked always", set: text(&masked)},
 		{short: 'T', long: "cts", value: true, arg: "TEST", help: "not served", set: text(&test)},
 		{long: "sos-mode", help: "for sosreport: without a time it is the last three days", set: flag(&sos)},
@@ -55,7 +55,7 @@ func reportWords(f *frame, args []string) (words []string, code int, done bool) 
 	case ver:
 		return nil, f.showVersion(), true
 	case masked != "":
-		return nil, f.fail(exitUnimplemented, "-p is not served: look through the files before you give them away"), true
+		return nil, f.fail(exitUnimplemented, "-p is not served: look through the files before you share them"), true
 	case test != "":
 		return nil, f.fail(exitUnimplemented, "there are no tests of CTS here"), true
 	case dest == "" && len(rest) > 0:
@@ -70,7 +70,7 @@ func reportWords(f *frame, args []string) (words []string, code int, done bool) 
 		return nil, f.fail(exitUsage, "%q is no name for a report; ./%s is", dest, dest), true
 	}
 	if len(logs) > 0 {
-		f.fail(exitOK, "not collected, give it away beside the report: %s", strings.Join(logs, ", "))
+		f.fail(exitOK, "not collected, send it with the report: %s", strings.Join(logs, ", "))
 	}
 	words = []string{"report", "-f", from}
 	if to != "" {

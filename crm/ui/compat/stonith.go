@@ -47,7 +47,7 @@ func stonithAdmin(stdio IO, args []string) int {
 		{short: 'B', long: "reboot", value: true, arg: "NODE", help: "have the cluster reboot a node, and wait for it", set: do("reboot")},
 		{short: 'F', long: "fence", value: true, arg: "NODE", help: "the same, but switch it off", set: do("off")},
 		{short: 'U', long: "unfence", value: true, arg: "NODE", help: "give a node back what its devices took from it, and wait; when it joins, the cluster does it itself", set: do("unfence")},
-		{short: 'C', long: "confirm", value: true, arg: "NODE", help: "vouch that a node is down", set: do("confirm")},
+		{short: 'C', long: "confirm", value: true, arg: "NODE", help: "confirm that a node is down", set: do("confirm")},
 		{short: 'l', long: "list", value: true, arg: "NODE", help: "devices that can fence a node", set: do("list")},
 		{short: 'L', long: "list-registered", help: "all devices", set: do("devices")},
 		{short: 'I', long: "list-installed", help: "installed fence agents", set: do("installed")},

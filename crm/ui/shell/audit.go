@@ -25,7 +25,7 @@ func auditLevel() *level {
 		{name: "verify", args: "[--all | --dir FOLDER [--until TIME]] [--pruned] [--since TIME]", json: true, example: "crm audit verify", help: "check the chain, the signatures, the newest record that the cluster knows, and that each revision and fencing (from --since on) has its record", run: (*Shell).cmdAuditVerify},
 		{name: "show", args: "[--last N] [--event NAME] [--resource NAME] [--since TIME] [--until TIME] [--all | --dir FOLDER]", json: true, example: "crm audit show --all --since 24h --resource web",
 			help: "list records, oldest first", run: (*Shell).cmdAuditShow},
-		{name: "forward", args: "[--once] [--dir FOLDER] TARGET...", example: "crm audit forward journald syslog+tls://logs.example.com", help: "send all records to journald, auditd, syslog, Graylog, OpenTelemetry or files, and go on as they come; a receiver that is down misses none", run: (*Shell).cmdAuditForward},
+		{name: "forward", args: "[--once] [--dir FOLDER] TARGET...", example: "crm audit forward journald syslog+tls://logs.example.com", help: "send all records to journald, auditd, syslog, Graylog, OpenTelemetry or files, and continue as they come; a receiver that is down misses none", run: (*Shell).cmdAuditForward},
 		{name: "report", args: "[--since TIME] [--until TIME] [--all | --dir FOLDER]", json: true, example: "crm audit report --since 24h", help: "sum up: who changed what, what was refused, fenced, and failed", run: (*Shell).cmdAuditReport},
 	}}
 }

@@ -304,7 +304,7 @@ func (t *tester) run(list []probation, nodes []string) error {
 	if len(t.errs.errs) > 0 {
 		return &t.errs
 	}
-	t.s.info("all is well on %s", strings.Join(nodes, ", "))
+	t.s.info("the test passed on %s", strings.Join(nodes, ", "))
 	return nil
 }
 

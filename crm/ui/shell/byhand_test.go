@@ -121,10 +121,10 @@ func TestRsctest(t *testing.T) {
 		managed    bool
 	}{
 		{name: "one on all nodes", args: "web", calls: []string{"start web n1", "monitor web n1", "stop web n1", "start web n2", "monitor web n2", "stop web n2",
-			"start web n3", "monitor web n3", "stop web n3"}, want: "all is well on n1, n2, n3"},
-		{name: "group in order", args: "site n2", calls: []string{"start ip n2", "monitor ip n2", "start web n2", "monitor web n2", "stop web n2", "stop ip n2"}, want: "all is well on n2"},
+			"start web n3", "monitor web n3", "stop web n3"}, want: "the test passed on n1, n2, n3"},
+		{name: "group in order", args: "site n2", calls: []string{"start ip n2", "monitor ip n2", "start web n2", "monitor web n2", "stop web n2", "stop ip n2"}, want: "the test passed on n2"},
 		{name: "later ones count on the promoted role", args: "dbs web n1", calls: []string{"start db n1", "monitor db n1", "promote db n1", "monitor db n1",
-			"start web n1", "monitor web n1", "stop web n1", "demote db n1", "stop db n1"}, want: "all is well"},
+			"start web n1", "monitor web n1", "stop web n1", "demote db n1", "stop db n1"}, want: "the test passed"},
 		{name: "one is active", args: "ip web n1 n2", active: "web@n2", want: "web is not stopped on n2", fails: true},
 		{name: "one cannot be asked", args: "web n1", broken: "monitor web n1", want: "nothing was started", fails: true},
 		{name: "start fails, the next node is tried", args: "ip web n1 n2", broken: "start web n1",

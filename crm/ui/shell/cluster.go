@@ -29,12 +29,12 @@ func clusterLevel() *level {
 		{name: "trace", json: true, example: "crm cluster trace", help: "show the messages that come to this node from the others, in words, until it is interrupted; the audit log has who looked", run: (*Shell).cmdClusterTrace},
 		{name: "token", json: true, args: "create [NODE] [--lifetime TIME] | list | revoke ID", example: "crm cluster token create beta", help: "make, list or revoke join tokens", run: (*Shell).cmdToken},
 		{name: "start", args: "[--all | NODE ...]", example: "crm cluster start --all", help: "start the daemon on this node, or on others by ssh", run: (*Shell).cmdStart},
-		{name: "stop", args: "[--all | NODE ...]", example: "crm cluster stop --all", help: "move everything away from this node and stop its daemon; --all stops the whole cluster, named nodes are reached by ssh", run: (*Shell).cmdStop},
+		{name: "stop", args: "[--all | NODE ...]", example: "crm cluster stop --all", help: "move all resources off this node and stop its daemon; --all stops the whole cluster, named nodes are reached by ssh", run: (*Shell).cmdStop},
 		{name: "restart", args: "[--all | NODE ...]", example: "crm cluster restart --all", help: "stop and start the daemon on this node, or on others by ssh, one after the other", run: (*Shell).cmdRestart},
 		{name: "status", json: true, help: "show this node's view: leader, quorum, members, links", run: (*Shell).cmdClusterStatus},
 		{name: "health", json: true, help: "check members, links, quorum, clocks, certificates and disk; the exit code says whether these are in order. It also prints the verdict on the whole cluster", run: (*Shell).cmdHealth},
 		{name: "remove", args: "NODE", example: "crm cluster remove gamma", help: "remove a node from the cluster for good", run: (*Shell).cmdRemove},
-		{name: "recover", args: "NODE ...", example: "crm cluster recover beta", help: "without quorum: go on without NODEs; they are all that crm status waits for, and you vouch that they are off", run: (*Shell).cmdRecover},
+		{name: "recover", args: "NODE ...", example: "crm cluster recover beta", help: "without quorum: continue without NODEs; name all that crm status waits for. You confirm that they are off", run: (*Shell).cmdRecover},
 		{name: "leave", help: "remove this node from the cluster and stop its daemon", run: (*Shell).cmdLeave},
 		{name: "wait_for_startup", aliases: []string{"wait-for-startup"}, args: "[SECONDS]", example: "crm cluster wait_for_startup 120", help: "wait until the cluster answers and has quorum", run: (*Shell).cmdWaitStartup},
 		{name: "name", help: "print the name of the cluster", run: (*Shell).cmdClusterName},
@@ -517,10 +517,10 @@ func (s *Shell) cmdRecover(c *call) error {
 		})
 		if err != nil {
 			err = cmp.Or(last, err)
-			return fmt.Errorf("this node goes on, but %s is not removed: %w; do it with: crm cluster remove %[1]s", name, explain(err))
+			return fmt.Errorf("this node continues, but %s is not removed: %w; do it with: crm cluster remove %[1]s", name, explain(err))
 		}
 	}
-	s.printf("%s: removed from the cluster. Such a machine is told so when it is started again; then join it with a new token.\n", names)
+	s.printf("%s: removed from the cluster. Such a machine is notified when it is started again; then join it with a new token.\n", names)
 	return nil
 }
 

@@ -178,7 +178,7 @@ func scenarios(c *call, doc *cib.Document, nodes []string) ([]drill.Scenario, er
 	}
 	quorum := func() (drill.Scenario, error) {
 		if len(nodes) < 2 {
-			return drill.Scenario{}, failf("no-drill", "a cluster of one node cannot lose its quorum and go on")
+			return drill.Scenario{}, failf("no-drill", "a cluster of one node cannot lose its quorum and continue")
 		}
 		sc := lost("Quorum is lost: "+nodes[0]+" is cut off from all others", nodes[1:]...)
 		sc.NoQuorum = true

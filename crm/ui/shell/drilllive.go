@@ -223,7 +223,7 @@ func (s *Shell) healthy(ctx context.Context) error {
 	if len(wrong) == 0 {
 		return nil
 	}
-	return hint(fmt.Errorf("the cluster is not well, so nothing was done: %s", admin.Some(wrong)), "mend that first: crm top says how")
+	return hint(fmt.Errorf("the cluster is not healthy, so nothing was done: %s", admin.Some(wrong)), "fix that first: crm top says how")
 }
 
 // consent has a person type the name of the cluster.
@@ -244,7 +244,7 @@ func (d *liveDrill) consent(o *liveOptions) error {
 	if d.what == "disk" {
 		does = fmt.Sprintf("has %s find its disk full, and be fenced,", d.cut[0])
 	}
-	text, err := ask(fmt.Sprintf("This %s now, for at most %v. Type the name of the cluster to go on", does, d.limit), "")
+	text, err := ask(fmt.Sprintf("This %s now, for at most %v. Type the name of the cluster to continue", does, d.limit), "")
 	if err != nil || text != name {
 		return failf("not-stored", "nothing was done: the name of the cluster is %s", name)
 	}
@@ -394,7 +394,7 @@ func (d *liveDrill) measure(ctx context.Context, expected []drill.Service) error
 		case v.Milliseconds < 0:
 			d.problem("%s is not back", v.Resource)
 		case v.Milliseconds > 0 && d.what == "link":
-			d.problem("%s was away, though another link was there", v.Resource)
+			d.problem("%s was down, though another link was up", v.Resource)
 		}
 		d.report.Services = append(d.report.Services, v)
 	}

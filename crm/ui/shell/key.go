@@ -15,7 +15,7 @@ import (
 
 func keyLevel() *level {
 	return &level{name: "key", help: "Keys of the cluster: what encrypts its connections, the certificates of its nodes, and the authority (CA) that signs them.", commands: []*row{
-		{name: "rotate", args: "[--ca]", example: "crm key rotate --ca", help: "have all nodes make new keys for their connections and get new certificates, with --ca from a new authority; the cluster goes on meanwhile", run: (*Shell).cmdKeyRotate},
+		{name: "rotate", args: "[--ca]", example: "crm key rotate --ca", help: "have all nodes make new keys for their connections and get new certificates, with --ca from a new authority; the cluster keeps running meanwhile", run: (*Shell).cmdKeyRotate},
 		{name: "status", json: true, help: "show which authorities the cluster trusts, until when, and whether a rotation is under way", run: (*Shell).cmdKeyStatus},
 	}}
 }

@@ -16,7 +16,7 @@ const maxLinted = 10
 
 func lintRow() *row {
 	return &row{name: "lint", json: true, args: "[FILE|FOLDER] [--strict] [--ignore RULE]...", example: "crm lint site.toml --ignore one-link", run: (*Shell).cmdLint,
-		help: "list settings that are allowed and unwise, each with its severity, why it matters and what mends it; exit code 1 for severity high, with --strict for any"}
+		help: "list settings that are allowed and unwise, each with its severity, why it matters and what fixes it; exit code 1 for severity high, with --strict for any"}
 }
 
 func (s *Shell) cmdLint(c *call) error {

@@ -38,7 +38,7 @@ func nodeLevel() *level {
 				return s.nodeNames(func(n *cib.Node) []cib.AttributeSet { return n.Utilization })
 			})},
 		{name: "status-attr", args: "NODE set NAME VALUE | show NAME | delete NAME", example: "crm node status-attr alpha delete pingd", help: "attributes that last until the node restarts", run: (*Shell).cmdStatusAttr, complete: completeNodes},
-		{name: "clearstate", args: "NODE", example: "crm node clearstate alpha", help: "vouch that a node is down, in place of fencing", run: (*Shell).cmdClearstate, complete: completeNodes},
+		{name: "clearstate", args: "NODE", example: "crm node clearstate alpha", help: "confirm that a node is down, in place of fencing", run: (*Shell).cmdClearstate, complete: completeNodes},
 		{name: "fence", args: "NODE [--off|--reboot] [--nowait]", example: "crm node fence alpha --off", help: "have the cluster fence a node, and wait for it", run: (*Shell).cmdFence, complete: completeNodes},
 		{name: "rename", args: "NODE NAME", example: "crm node rename gamma delta", help: "give a stopped node another name, also in constraints, rules and fence devices", run: (*Shell).cmdNodeRename, complete: completeNodes},
 		{name: "delete", args: "NODE", example: "crm node delete gamma", help: "remove a node from the cluster for good", run: (*Shell).cmdNodeDelete, complete: completeNodes},
@@ -232,7 +232,7 @@ func (s *Shell) cmdFence(c *call) error {
 
 // awaitFencing waits until a fencing of the node is recorded that is newer than st.
 func (s *Shell) awaitFencing(c *call, cl *client.Client, st *command.State, name string, limit time.Duration) error {
-	giveUp := fmt.Sprintf("the cluster goes on trying; \"crm status\" shows it, \"crm node status-attr %s delete terminate\" ends it", name)
+	giveUp := fmt.Sprintf("the cluster keeps trying; \"crm status\" shows it, \"crm node status-attr %s delete terminate\" ends it", name)
 	deadline := time.Now().Add(limit)
 	ctx, cancel := context.WithDeadline(c.ctx, deadline)
 	defer cancel()

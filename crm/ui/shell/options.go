@@ -10,13 +10,13 @@ func optionsLevel() *level {
 		{name: "show", args: "[NAME]", example: "options show wait", help: "show the settings", run: (*Shell).cmdOptionsShow},
 		{name: "set", args: "NAME VALUE", example: "options set wait yes", help: "change a setting", session: true, run: (*Shell).cmdOptionsSet},
 		{name: "wait", args: "yes|no", example: "options wait yes", help: "whether commands wait until the cluster has settled", session: true, run: (*Shell).cmdOptionsOne},
-		{name: "force", args: "yes|no", example: "options force no", help: "whether commands go on where a check refuses", session: true, run: (*Shell).cmdOptionsOne},
+		{name: "force", args: "yes|no", example: "options force no", help: "whether commands continue where a check refuses", session: true, run: (*Shell).cmdOptionsOne},
 		{name: "editor", args: "PROGRAM", example: "options editor nano", help: "the editor of \"configure edit\" and \"template edit\"", session: true, run: (*Shell).cmdOptionsOne},
 		{name: "output", args: "plain|color", example: "options output plain", help: "whether terminals show the configuration in colours", session: true, run: (*Shell).cmdOptionsOne},
 	}}
 	for name, instead := range map[string]string{
 		"pager": "crm ... | less", "user": "use sudo", "skill-level": "the access rules of the cluster say who may do what",
-		"sort-elements": "the configuration is always shown in the order of crm", "check-mode": "commit always checks; \"commit force\" goes on all the same",
+		"sort-elements": "the configuration is always shown in the order of crm", "check-mode": "commit always checks; \"commit force\" commits all the same",
 		"check-frequency": "commit always checks", "colorscheme": "\"options output plain\" shows no colours", "add-quotes": "values are quoted where they need it",
 		"manage-children": "what is set on a group or clone is taken off its members", "save": "set EDITOR and the switches of crm in your shell's start-up file", "reset": "leave crm and start it again",
 	} {

@@ -12,7 +12,7 @@ var pcsWords = map[string][][2]string{
 	"": {
 		{"constraint", `"crm configure location|colocation|order|rsc_ticket ID ..."; "crm configure delete ID" removes one, "crm resource constraints RESOURCE" lists them`},
 		{"property", `"crm configure property NAME=VALUE"; "crm configure show type:property" lists them`},
-		{"stonith", `"crm configure primitive NAME stonith:AGENT params ..."; "crm node fence NODE" fences, "crm node clearstate NODE" vouches, "crm history fencing" lists`},
+		{"stonith", `"crm configure primitive NAME stonith:AGENT params ..."; "crm node fence NODE" fences, "crm node clearstate NODE" confirms that a node is off, "crm history fencing" lists`},
 		{"quorum", `"crm cluster status"`},
 		{"tag", `"crm configure tag ID: OBJECT ..."`},
 		{"ticket", `"crm site ticket grant|revoke TICKET"`},

@@ -51,7 +51,7 @@ func fencingText(f *command.FencingRecord) string {
 		text += " (" + f.Reason + ")"
 	}
 	if f.Late {
-		text += ", told late: the cluster had ceased to wait"
+		text += ", reported after the cluster had stopped waiting"
 	}
 	if f.Detail != "" && f.By != "" { // a confirmation's only says that it is one
 		text += ": " + f.Detail

@@ -23,7 +23,7 @@ const reportReadme = `This is a report of a Quorate cluster, made on node %s at 
 
 The configuration and the history are the same on every node. The log and what the node sees of the others are this
 node's: run "crm report" on the other nodes too where these matter. Passwords, private parameters, and all parameters of an
-agent that this node cannot ask are written as ******; look through the files before you give them away all the same.
+agent that this node cannot ask are written as ******; look through the files before you share them all the same.
 `
 
 // cmdReport packs what is known of the cluster into one file.

@@ -175,7 +175,7 @@ func (s *Shell) restored(now *editor.Snapshot, old *cib.Document) *cib.Document 
 	config.Nodes = slices.DeleteFunc(config.Nodes, func(n cib.Node) bool {
 		gone := len(n.Links) > 0 && !member(n.Name)
 		if gone {
-			s.warn("node %s was a member then and is none now: it stays away; let it join with \"crm cluster join\"", n.Name)
+			s.warn("node %s was a member then and is none now: it stays out; let it join with \"crm cluster join\"", n.Name)
 		}
 		return gone
 	})

@@ -18,7 +18,7 @@ import (
 
 func securityLevel() *level {
 	return &level{name: "security", help: "How safe the cluster is, and rules for programs that watch its files.", commands: []*row{
-		{name: "score", json: true, help: "judge the running cluster by ten practices: what is wrong, why it matters, and the command that mends it; the exit code says whether all is well", run: (*Shell).cmdScore},
+		{name: "score", json: true, help: "judge the running cluster by ten practices: what is wrong, why it matters, and the command that fixes it; the exit code says whether all of them are met", run: (*Shell).cmdScore},
 		{name: "vulnerabilities", json: true, args: "[--db FOLDER]", example: "crm security vulnerabilities --db /srv/vulndb", run: (*Shell).cmdVulnerabilities,
 			help: "list the version of each node and its known vulnerabilities, by a copy of the Go vulnerability database (default /var/lib/quorate/vulndb); exit code 1 if there are any, or a node was not checked"},
 		{name: "rules", args: "--format auditd|tripwire|wazuh|wazuh-agent", example: "crm security rules --format auditd > /etc/audit/rules.d/quorate.rules",
@@ -91,7 +91,7 @@ func (s *Shell) printWrong(wrong []string, why, mend string) {
 	for _, w := range wrong {
 		s.printf("         %s\n", plain.Line(w))
 	}
-	s.printf("       Why it matters: %s\n       Mend it: %s\n", why, mend)
+	s.printf("       Why it matters: %s\n       Fix it: %s\n", why, mend)
 }
 
 // lostServices names the services that do not come back when some node is lost.

@@ -142,7 +142,7 @@ func (s *Shell) sayDashes(args []string) {
 const usage = `usage: crm [-f FILE] [-F] [-w] [-n] [-y] [-m TEXT] [-c SHADOW] [--socket PATH] [--host HOST[:PORT]] [LEVEL ...] [COMMAND [ARGUMENTS]]
 
   -f, --file FILE   read commands from FILE ("-": standard input)
-  -F, --force       go on where a check refuses
+  -F, --force       continue where a check refuses
   -w, --wait        after a change, wait until the cluster has done what follows from it
   -n, --no          answer "no" to questions        -y, --yes   answer "yes"
   -m TEXT           why: goes into the record of the change
@@ -397,9 +397,9 @@ func (s *Shell) reportUnread() {
 	switch {
 	case first == 0:
 	case first == last:
-		fmt.Fprintf(s.err, "Line %d was not run, because line %d failed. \"crm -F\" goes on after errors.\n", first, s.line)
+		fmt.Fprintf(s.err, "Line %d was not run, because line %d failed. \"crm -F\" continues after errors.\n", first, s.line)
 	default:
-		fmt.Fprintf(s.err, "Lines %d to %d were not run, because line %d failed. \"crm -F\" goes on after errors.\n", first, last, s.line)
+		fmt.Fprintf(s.err, "Lines %d to %d were not run, because line %d failed. \"crm -F\" continues after errors.\n", first, last, s.line)
 	}
 }
 

@@ -113,7 +113,7 @@ func (s *Shell) cmdTutorial(c *call) error {
 	}
 	read, end := t.reader()
 	defer end()
-	s.printf("A tour of %d steps with a simulated cluster: nothing on this machine or in a real cluster is touched.\nEnter alone types the command for you; any other command of crm works, too. \"skip\" goes on, \"quit\" ends.\n", len(lessons))
+	s.printf("A tour of %d steps with a simulated cluster: nothing on this machine or in a real cluster is touched.\nEnter alone types the command for you; any other command of crm works, too. \"skip\" continues, \"quit\" ends.\n", len(lessons))
 	for i := range lessons {
 		l := &lessons[i]
 		if err := t.pick(l); err != nil {

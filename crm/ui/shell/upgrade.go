@@ -128,7 +128,7 @@ func (s *Shell) finishUpgrade(ctx context.Context, cl *client.Client, st *comman
 		s.info("nothing is left to do: the cluster is at feature level %d, as are all its nodes", st.Feature)
 		return nil
 	}
-	if s.interactive && !s.confirm("After this no node can go back to the older version. Go on?") {
+	if s.interactive && !s.confirm("After this no node can go back to the older version. Continue?") {
 		return nil
 	}
 	if _, err := cl.Propose(ctx, &command.Entry{Kind: command.KindFeature, Feature: newest}); err != nil {
