@@ -137,15 +137,15 @@ func TestDocs_Wording(t *testing.T) {
 		if strings.Contains(text, "../shared") {
 			t.Errorf("%s refers to ../shared, which is not part of the project", page)
 		}
-		// The rules of the policy have dates as their examples.
-		if found := date.FindString(prose(text)); found != "" && !strings.HasPrefix(page, "docs/policy/") {
+		showsDateFormats := strings.HasPrefix(page, "docs/policy/") || strings.HasPrefix(page, "docs/reference-")
+		if found := date.FindString(prose(text)); found != "" && !showsDateFormats {
 			t.Errorf("%s has the date %s: history belongs into commit messages", page, found)
 		}
 		if found := private.FindString(prose(text)); found != "" {
 			t.Errorf("%s says %q: use keepalive, confirm, fix, Info, Healthy or hangs", page, found)
 		}
 		for _, word := range hexWord.FindAllString(text, -1) {
-			if !strings.ContainsAny(word, "abcdef") || !strings.ContainsAny(word, "0123456789") {
+			if word == "ed25519" || !strings.ContainsAny(word, "abcdef") || !strings.ContainsAny(word, "0123456789") {
 				continue
 			}
 			commits[word]++
