@@ -58,7 +58,7 @@ test-services: build ## databases and web servers under Debian's agents on two a
 	@.ci/services/run $(if $(SHORT),--short) $(SERVICES)
 
 test-manual: build ## follows the tour and the guides on machines of namespaces: needs root, and the packages that test-services installs
-	@.ci/services/manual $(PAGES)
+	@.ci/services/manual.py $(PAGES)
 
 # Released versions: each stays upgradable for good. Add the commit, and run .ci/release-state COMMIT.
 RELEASES = e06aad3 f22d065

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Follows the tour and the guides as a reader would, and fails where a command does.
 
-manual [--verbose] [PAGE ...]      needs root and "make build"; without a page: all of them
+manual.py [--verbose] [PAGE ...]      needs root and "make build"; without a page: all of them
 
 A block fenced as "sh" is run, on the nodes that its first line names. Each line of a "text" block right behind it must be
 part of what it printed. The machines have the packages and no systemd, so lines with apt
