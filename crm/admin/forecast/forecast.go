@@ -106,7 +106,34 @@ func settle(in policy.Input, decided func(d *policy.Decision)) (policy.Input, er
 		if x.Terminated {
 			return in, errors.New("the cluster would wait for ever: a transition has actions that can never begin")
 		}
-		in.Document = x.Document
+		in.Document = withAgents(x.Document, d.Graph)
 	}
 	return in, fmt.Errorf("the cluster would not come to rest: it still changes things after %d transitions", maxRounds)
+}
+
+// withAgents enters into the history with which agents a graph has run, as the cluster does. The simulation keeps the
+// old one, so that a resource whose agent was changed would be restarted for ever.
+func withAgents(doc *cib.Document, g *transition.Graph) *cib.Document {
+	ran := map[[2]string]*transition.ResourceRef{}
+	for i := range g.Synapses {
+		if a := &g.Synapses[i].Action; a.Kind == transition.ResourceOp && a.Resource != nil && a.Task != "monitor" {
+			ran[[2]string{a.Node, a.Resource.ID}] = a.Resource
+		}
+	}
+	ed := cib.NewEditor(doc)
+	for i := range doc.Status.Nodes {
+		n := &doc.Status.Nodes[i]
+		for j := range n.History {
+			old := &n.History[j]
+			r := ran[[2]string{n.Name, old.ID}]
+			if r == nil || r.Class == old.Class && r.Provider == old.Provider && r.Type == old.Type {
+				continue
+			}
+			node := ed.Node(n.Name, n.ID)
+			at := ed.History(node, old.ID, cib.ResourceHistory{ID: old.ID})
+			h := &ed.State(node).History[at]
+			h.Class, h.Provider, h.Type = r.Class, r.Provider, r.Type
+		}
+	}
+	return ed.Document()
 }

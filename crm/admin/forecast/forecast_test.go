@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -90,5 +91,24 @@ func TestOf_NamesAndBounds(t *testing.T) {
 	}
 	if compared < 25 || waited < 5 {
 		t.Errorf("only %d outages were compared, of which %d waited for something else", compared, waited)
+	}
+}
+
+// A resource that gets another agent is restarted once.
+func TestOf_AnotherAgent(t *testing.T) {
+	t.Parallel()
+	var text bytes.Buffer
+	if err := generate.Load(&text, generate.Size{Nodes: 2, Resources: 3, Mix: "primitives", State: "steady"}); err != nil {
+		t.Fatal(err)
+	}
+	doc, _, err := cibxml.Read(text.Bytes())
+	if err != nil {
+		t.Fatal(err)
+	}
+	changed := doc.Config.Resources[len(doc.Config.Resources)-1]
+	changed.Type = "Another"
+	f, err := Of(policy.Input{Document: doc, Now: time.Unix(2e9, 0), Quorate: true}, doc)
+	if err != nil || len(f.Outages) != 1 || f.Outages[0].Service != changed.ID {
+		t.Errorf("Of() = %+v, %v; want one outage of %s", f.Outages, err, changed.ID)
 	}
 }
