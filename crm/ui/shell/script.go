@@ -10,18 +10,19 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/recipe"
 	"github.com/quorate/quorate/crm/cib"
 )
 
 func scriptLevel() *level {
 	completeNames := func(_ *Shell, words []string) []string {
 		if len(words) == 1 {
-			return recipeNames()
+			return recipe.Names()
 		}
 		var out []string
 		if list, err := withPulled(words[1:2]); err == nil {
 			for _, p := range (&filled{recipes: list}).params() {
-				out = append(out, p.name+"=")
+				out = append(out, p.Name+"=")
 			}
 		}
 		return out
@@ -42,16 +43,16 @@ func (s *Shell) cmdScriptList(c *call) error {
 		}
 	}
 	if slices.Contains(c.args, "names") {
-		s.printf("%s\n", strings.Join(recipeNames(), "\n"))
+		s.printf("%s\n", strings.Join(recipe.Names(), "\n"))
 		return nil
 	}
-	groups := make(map[string][]*recipe)
+	groups := make(map[string][]*recipe.Recipe)
 	var order []string
-	for i := range recipes {
-		if groups[recipes[i].category] == nil {
-			order = append(order, recipes[i].category)
+	for i := range recipe.All {
+		if groups[recipe.All[i].Category] == nil {
+			order = append(order, recipe.All[i].Category)
 		}
-		groups[recipes[i].category] = append(groups[recipes[i].category], &recipes[i])
+		groups[recipe.All[i].Category] = append(groups[recipe.All[i].Category], &recipe.All[i])
 	}
 	sort.Strings(order)
 	for i, g := range order {
@@ -60,7 +61,7 @@ func (s *Shell) cmdScriptList(c *call) error {
 		}
 		s.printf("%s:\n\n", g)
 		for _, r := range groups[g] {
-			s.printf("%-16s %s\n", r.name, r.help)
+			s.printf("%-16s %s\n", r.Name, r.Help)
 		}
 	}
 	return nil
@@ -75,25 +76,25 @@ func (s *Shell) cmdScriptShow(c *call) error {
 	if err != nil {
 		return err
 	}
-	r := findRecipe(names[0])
-	s.printf("%s (%s)\n%s\n", r.name, r.category, r.help)
+	r := recipe.Find(names[0])
+	s.printf("%s (%s)\n%s\n", r.Name, r.Category, r.Help)
 	for _, name := range list {
-		if name != r.name {
+		if name != r.Name {
 			s.printf("It comes with %s.\n", name)
 		}
 	}
 	s.printf("\nParameters (*: required):\n\n")
 	for _, p := range (&filled{recipes: list}).params() {
 		star := ""
-		if p.required {
+		if p.Required {
 			star = "*"
 		}
-		s.printf("  %s%s  %s\n", p.name, star, p.help)
-		if p.standard != "" {
-			s.printf("      default: %s\n", p.standard)
+		s.printf("  %s%s  %s\n", p.Name, star, p.Help)
+		if p.Default != "" {
+			s.printf("      default: %s\n", p.Default)
 		}
-		if p.example != "" {
-			s.printf("      example: %s\n", p.example)
+		if p.Example != "" {
+			s.printf("      example: %s\n", p.Example)
 		}
 	}
 	return nil
@@ -201,8 +202,8 @@ func (s *Shell) cmdScriptJSON(c *call) error {
 	enc := json.NewEncoder(s.exact())
 	switch command {
 	case "list":
-		for i := range recipes {
-			if err := enc.Encode(row{Name: recipes[i].name, Short: recipes[i].help, Category: recipes[i].category}); err != nil {
+		for i := range recipe.All {
+			if err := enc.Encode(row{Name: recipe.All[i].Name, Short: recipe.All[i].Help, Category: recipe.All[i].Category}); err != nil {
 				return err
 			}
 		}
@@ -212,7 +213,7 @@ func (s *Shell) cmdScriptJSON(c *call) error {
 			return err
 		}
 		for _, p := range (&filled{recipes: list}).params() {
-			if err := enc.Encode(row{Name: p.name, Short: p.help, Required: p.required, Value: p.standard, Example: p.example}); err != nil {
+			if err := enc.Encode(row{Name: p.Name, Short: p.Help, Required: p.Required, Value: p.Default, Example: p.Example}); err != nil {
 				return err
 			}
 		}

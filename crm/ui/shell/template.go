@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"text/template"
 
+	"github.com/quorate/quorate/crm/admin/recipe"
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
@@ -22,7 +22,7 @@ func templateLevel() *level {
 		{name: "list", args: "[templates|configs]", example: "template list templates", help: "list the templates, and what you have filled in", run: (*Shell).cmdTemplateList},
 		{name: "new", args: "[NAME] TEMPLATE ... [params NAME=VALUE ...]", example: "new web apache params ip=10.0.0.100 configfile=/etc/apache2/apache2.conf",
 			help: "begin to fill in templates; what is required and not given is asked for", run: (*Shell).cmdTemplateNew, complete: func(_ *Shell, words []string) []string {
-				return append(recipeNames(), "params")
+				return append(recipe.Names(), "params")
 			}},
 		{name: "edit", args: "[NAME]", example: "template edit web", help: "give the values in $EDITOR", run: (*Shell).cmdTemplateEdit, complete: completeConfigs},
 		{name: "show", args: "[NAME]", example: "template show web", help: "print the statements, or what is missing", run: (*Shell).cmdTemplateShow, complete: completeConfigs},
@@ -65,15 +65,15 @@ func completeConfigs(s *Shell, _ []string) []string { return s.configFiles() }
 func withPulled(names []string) ([]string, error) {
 	var out []string
 	for _, name := range names {
-		r := findRecipe(name)
+		r := recipe.Find(name)
 		if r == nil {
 			text := fmt.Sprintf("there is no template %s", name)
-			if near := cib.Nearest(name, recipeNames()); near != "" {
+			if near := cib.Nearest(name, recipe.Names()); near != "" {
 				text += fmt.Sprintf("; did you mean %q?", near)
 			}
 			return nil, hint(errors.New(text), "\"template list templates\" lists them")
 		}
-		for _, n := range append(slices.Clone(r.pulls), name) {
+		for _, n := range r.WithPulled() {
 			if !slices.Contains(out, n) {
 				out = append(out, n)
 			}
@@ -82,18 +82,7 @@ func withPulled(names []string) ([]string, error) {
 	return out, nil
 }
 
-// params returns the parameters of all recipes of f, each name once.
-func (f *filled) params() []recipeParam {
-	var out []recipeParam
-	for _, name := range f.recipes {
-		for _, p := range findRecipe(name).params {
-			if !slices.ContainsFunc(out, func(x recipeParam) bool { return x.name == p.name }) {
-				out = append(out, p)
-			}
-		}
-	}
-	return out
-}
+func (f *filled) params() []recipe.Param { return recipe.Params(f.recipes) }
 
 // set takes a value; a name may have the recipe's in front, as scripts have it.
 func (f *filled) set(pair string) error {
@@ -106,7 +95,7 @@ func (f *filled) set(pair string) error {
 	}
 	var known []string
 	for _, p := range f.params() {
-		known = append(known, p.name)
+		known = append(known, p.Name)
 	}
 	if !slices.Contains(known, name) && name != "id" {
 		return failf("bad-template", "%s has no parameter %q; it has %s", f.recipes[len(f.recipes)-1], name, strings.Join(known, ", "))
@@ -121,25 +110,25 @@ func (f *filled) text() string {
 	fmt.Fprintf(&b, "# templates: %s\n# Write the values at the ends of the lines that begin with %%%%, and change nothing else.\n", strings.Join(f.recipes, " "))
 	done := make(map[string]bool)
 	for _, name := range f.recipes {
-		r := findRecipe(name)
-		fmt.Fprintf(&b, "\n# %s: %s\n", r.name, r.help)
-		for _, p := range r.params {
-			if done[p.name] {
+		r := recipe.Find(name)
+		fmt.Fprintf(&b, "\n# %s: %s\n", r.Name, r.Help)
+		for _, p := range r.Params {
+			if done[p.Name] {
 				continue
 			}
-			done[p.name] = true
+			done[p.Name] = true
 			need := "may stay empty"
 			switch {
-			case p.required:
+			case p.Required:
 				need = "required"
-			case p.standard != "":
-				need = p.standard + " when empty"
+			case p.Default != "":
+				need = p.Default + " when empty"
 			}
-			fmt.Fprintf(&b, "\n# %s (%s)", p.help, need)
-			if p.example != "" {
-				fmt.Fprintf(&b, ", such as %s", p.example)
+			fmt.Fprintf(&b, "\n# %s (%s)", p.Help, need)
+			if p.Example != "" {
+				fmt.Fprintf(&b, ", such as %s", p.Example)
 			}
-			fmt.Fprintf(&b, "\n%s\n", strings.TrimRight("%% "+p.name+" "+f.values[p.name], " "))
+			fmt.Fprintf(&b, "\n%s\n", strings.TrimRight("%% "+p.Name+" "+f.values[p.Name], " "))
 		}
 	}
 	return b.String()
@@ -179,65 +168,11 @@ func readFilled(name, text string) (*filled, error) {
 
 // statements gives the statements of a filled-in template. doc is the configuration that they go into.
 func (f *filled) statements(doc *cib.Document) (string, error) {
-	var missing []error
-	data := map[string]string{"id": f.values["id"]}
-	for _, p := range f.params() {
-		v := f.values[p.name]
-		if v == "" {
-			v = p.standard
-		}
-		if v == "" && p.required {
-			where := ""
-			if n := f.lines[p.name]; n > 0 {
-				where = fmt.Sprintf("%d: ", n)
-			}
-			missing = append(missing, failf("bad-template", "%srequired parameter %s not set (%s)", where, p.name, p.help))
-		}
-		if strings.ContainsAny(v, "\"\\\n") {
-			missing = append(missing, failf("bad-value", "%s=%s: a value must not hold quotes or backslashes", p.name, v))
-		}
-		data[p.name] = v
+	text, errs := (&recipe.Filled{Recipes: f.recipes, Values: f.values, Lines: f.lines}).Statements(doc)
+	if len(errs) > 0 {
+		return "", &errorList{errs}
 	}
-	if !cib.ValidName(data["id"]) {
-		missing = append(missing, failf("bad-value", "id %q: a name has letters, digits, dot, dash and underscore", data["id"]))
-	}
-	if len(missing) > 0 {
-		return "", &errorList{missing}
-	}
-	funcs := template.FuncMap{"q": quoteValue, "name": func(base string) string { return f.resourceName(doc, data["id"], base) }}
-	var b strings.Builder
-	for _, name := range f.recipes {
-		t, err := template.New(name).Funcs(funcs).Parse(findRecipe(name).body)
-		if err == nil {
-			err = t.Execute(&b, data)
-		}
-		if err != nil {
-			return "", failf("bad-template", "template %s: %w", name, err)
-		}
-	}
-	return b.String(), nil
-}
-
-// quoteValue writes a value of a statement; quotes and backslashes are not in it.
-func quoteValue(v string) string {
-	if v != "" && !strings.ContainsFunc(v, func(r rune) bool {
-		return !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._/:-+@%,", r))
-	}) {
-		return v
-	}
-	return `"` + v + `"`
-}
-
-// resourceName is base, or ID-base where a resource that is not of this template has that name already.
-func (f *filled) resourceName(doc *cib.Document, id, base string) string {
-	if len(f.recipes) == 1 {
-		return id // the template is this resource alone
-	}
-	_, parent, taken := cibcrm.Find(&doc.Config, base)
-	if !taken || parent != nil && parent.ID == id {
-		return base
-	}
-	return id + "-" + base
+	return text, nil
 }
 
 // config reads a filled-in template: the named one, or the one in use.
@@ -292,8 +227,8 @@ func (s *Shell) cmdTemplateList(c *call) error {
 			s.printf("Templates:\n")
 		}
 		rows := [][]string{}
-		for i := range recipes {
-			rows = append(rows, []string{recipes[i].name, recipes[i].help})
+		for i := range recipe.All {
+			rows = append(rows, []string{recipe.All[i].Name, recipe.All[i].Help})
 		}
 		s.table(rows)
 		if what != "" {
@@ -361,18 +296,18 @@ func (s *Shell) askFor(f *filled) error {
 		return nil
 	}
 	for _, p := range f.params() {
-		if !p.required || f.values[p.name] != "" {
+		if !p.Required || f.values[p.Name] != "" {
 			continue
 		}
-		question := fmt.Sprintf("%s: %s", p.name, p.help)
-		if p.example != "" {
-			question += ", such as " + p.example
+		question := fmt.Sprintf("%s: %s", p.Name, p.Help)
+		if p.Example != "" {
+			question += ", such as " + p.Example
 		}
 		answer, err := s.editor.state.Prompt(question + "? ")
 		if err != nil {
 			return failf("bad-template", "not made")
 		}
-		f.values[p.name] = strings.TrimSpace(answer)
+		f.values[p.Name] = strings.TrimSpace(answer)
 	}
 	return nil
 }

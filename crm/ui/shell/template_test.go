@@ -6,19 +6,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/crm/admin/recipe"
 	"github.com/quorate/quorate/crm/cib"
 )
 
 // example fills a recipe in with its examples.
-func example(r *recipe) *filled {
-	list, err := withPulled([]string{r.name})
+func example(r *recipe.Recipe) *filled {
+	list, err := withPulled([]string{r.Name})
 	if err != nil {
 		panic(err)
 	}
 	f := &filled{name: "x", recipes: list, values: map[string]string{"id": "x"}}
 	for _, p := range f.params() {
-		if p.name != "id" {
-			f.values[p.name] = p.example
+		if p.Name != "id" {
+			f.values[p.Name] = p.Example
 		}
 	}
 	return f
@@ -28,21 +29,21 @@ func example(r *recipe) *filled {
 // and what is required is asked for.
 func TestRecipes(t *testing.T) {
 	t.Parallel()
-	for i := range recipes {
-		r := &recipes[i]
-		t.Run(r.name, func(t *testing.T) {
+	for i := range recipe.All {
+		r := &recipe.All[i]
+		t.Run(r.Name, func(t *testing.T) {
 			t.Parallel()
-			if i > 0 && recipes[i-1].name >= r.name {
+			if i > 0 && recipe.All[i-1].Name >= r.Name {
 				t.Error("not in order of name")
 			}
 			o := newOffline(t)
 			o.env["HOME"] = t.TempDir()
 			o.must("configure", "primitive", "site", "ocf:test:Dummy")
 			o.must("configure", "node", "alpha")
-			args := []string{r.name, "id=x"}
+			args := []string{r.Name, "id=x"}
 			for k, v := range example(r).values {
 				if v != "" && k != "id" {
-					args = append(args, r.name+":"+k+"="+v)
+					args = append(args, r.Name+":"+k+"="+v)
 				}
 			}
 			shown := o.must(append([]string{"script", "verify"}, args...)...)
@@ -61,11 +62,11 @@ func TestRecipes(t *testing.T) {
 			}
 			f := example(r)
 			for _, p := range f.params() {
-				if p.required && p.name != "id" {
-					delete(f.values, p.name)
+				if p.Required && p.Name != "id" {
+					delete(f.values, p.Name)
 					_, err := f.statements(&cib.Document{})
-					if err == nil || !strings.Contains(err.Error(), "required parameter "+p.name) {
-						t.Errorf("without %s: %v", p.name, err)
+					if err == nil || !strings.Contains(err.Error(), "required parameter "+p.Name) {
+						t.Errorf("without %s: %v", p.Name, err)
 					}
 				}
 			}
@@ -78,14 +79,14 @@ func TestRecipes_Agents(t *testing.T) {
 	if _, err := os.Stat("/usr/lib/ocf/resource.d/heartbeat/IPaddr2"); err != nil {
 		t.Skip("the package resource-agents is not installed")
 	}
-	for i := range recipes {
-		r := &recipes[i]
-		t.Run(r.name, func(t *testing.T) {
+	for i := range recipe.All {
+		r := &recipe.All[i]
+		t.Run(r.Name, func(t *testing.T) {
 			o := newOffline(t)
 			delete(o.env, "OCF_ROOT")
 			o.env["HOME"] = t.TempDir()
 			o.must("configure", "primitive", "site", "ocf:heartbeat:Dummy")
-			args := []string{"script", "run", r.name, "id=x"}
+			args := []string{"script", "run", r.Name, "id=x"}
 			for k, v := range example(r).values {
 				if v != "" && k != "id" {
 					args = append(args, k+"="+v)
