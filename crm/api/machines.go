@@ -9,6 +9,8 @@ type Machine struct {
 	Weak []string `json:"weak,omitempty"`
 	// Backup is when the newest backup was made that passed its trial there; zero = none.
 	Backup time.Time `json:"backup,omitzero"`
+	// Drill is when a live drill was last started from it; zero = never.
+	Drill time.Time `json:"drill,omitzero"`
 	// Forwarded is when its audit log was last sent elsewhere; zero = never.
 	Forwarded time.Time `json:"forwarded,omitzero"`
 	// Files has its settings by their names below /etc/quorate. Root alone gets them, and only by asking.

@@ -65,6 +65,7 @@ var Routes = []Route{
 	{Endpoint: Endpoint{"GET", PathFailures, acl.StatusRead, "Operations that failed and were not cleaned up."}, Out: []Failure{}},
 	{Endpoint: Endpoint{"GET", PathOperations, acl.StatusRead, "Operations that are under way."}, Out: []Operation{}},
 	{Endpoint: Endpoint{"GET", PathResults, acl.StatusRead, "The results of operations among the newest 2,000 or more events, which the node keeps."}, Out: Results{}},
+	{Endpoint: Endpoint{"GET", PathIncidents, acl.StatusRead, "The newest 50 failures of nodes and resources, each with its detection, fencing, operations and outages; the newest first."}, Out: []Incident{}},
 	{Endpoint: Endpoint{"POST", PathResourceDo, "", "Start, stop, restart, move or clean up a resource, or have the cluster manage it or leave it alone. It answers when the order is recorded; events tell what comes of it. A restart answers when the resource runs again."},
 		In: ResourceOrder{}, Out: ProposeReply{}},
 	{Endpoint: Endpoint{"POST", PathNodeOrder, "", "Put a node in or out of standby or maintenance, have it fenced, or confirm that it is off."}, In: NodeOrder{}, Out: ProposeReply{}},

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -25,6 +27,9 @@ const (
 	// drillCalls is how often a node is told the end, as datagrams may be lost, and drillPause the time between two calls.
 	drillCalls, drillPause = 5, 50 * time.Millisecond
 )
+
+// drillFile is touched when a drill is started from this node.
+func (p Paths) drillFile() string { return filepath.Join(p.nodeDir(), "drill-started") }
 
 // drillEnds is what a node whose links are pulled is told in place of a heartbeat: these alone still reach it, sealed as ever.
 var drillEnds = []byte("drill ends")
@@ -87,6 +92,9 @@ func (p *peerRequests) drill(ctx context.Context, r api.DrillRequest, actor stri
 	}
 	if _, own := ids[p.d.name]; own {
 		err = p.begin(&ask)
+	}
+	if err == nil {
+		_ = os.WriteFile(p.d.paths.drillFile(), []byte("\n"), 0o600) // only displays read it
 	}
 	return api.DrillReply{Begins: time.Now().Add(drillSoon)}, err
 }

@@ -68,6 +68,7 @@ type instance struct {
 	events    *events
 	bus       *messages.Bus
 	timings   *timings
+	incidents *incidents
 	trace     *trace
 
 	changes changeLog
@@ -161,11 +162,13 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.loop.onDecision, d.loop.feed = d.record, d.feedWatchdog
 	d.ables = newUnrunnable(d)
 	d.timings = newTimings(time.Now)
+	d.incidents = openIncidents(d, p, uint64(incarnation))
 	conf := &corosyncConf{path: p.corosyncConf(), log: d.log}
 	conf.update(n.State())
 	d.events.also = func(before, after *command.State, list []api.Event) {
 		conf.update(after)
 		d.timings.happened(before, after, list)
+		d.incidents.happened(before, after, list)
 		d.anomalies.happened(after, list)
 		d.changes.fenced(before, after)
 		if slices.ContainsFunc(list, func(e api.Event) bool {
@@ -175,7 +178,11 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 		}
 	}
 	d.loop.onAnswer = d.timings.decided
-	d.loop.onStart = func(r *agents.Request) { d.ables.asked(r); d.timings.began(r) }
+	d.loop.onStart = func(r *agents.Request) {
+		d.ables.asked(r)
+		d.timings.began(r)
+		d.incidents.began(r)
+	}
 	d.trace = newTrace(func(id membership.NodeID) string {
 		if s, err := d.loop.State(context.Background(), false); err == nil {
 			if m := s.MemberByID(uint16(id)); m != nil {
@@ -261,6 +268,7 @@ func (d *instance) Run(ctx context.Context) error {
 	links := &links{d: d}
 	d.events.look = links.look
 	group.Go(func() { d.events.Run(ctx) })
+	group.Go(func() { d.incidents.Run(ctx) })
 	group.Go(func() { d.bus.Run(ctx) })
 	group.Go(func() { links.Run(ctx) })
 	err := <-errs

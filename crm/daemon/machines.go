@@ -30,6 +30,9 @@ func (d *instance) machineHere(files bool) api.Machine {
 	if info, err := os.Stat(filepath.Join(d.paths.Var, api.ForwardedFile)); err == nil {
 		m.Forwarded = info.ModTime().UTC()
 	}
+	if info, err := os.Stat(d.paths.drillFile()); err == nil {
+		m.Drill = info.ModTime().UTC()
+	}
 	if !files {
 		return m
 	}

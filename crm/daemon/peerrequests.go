@@ -54,6 +54,8 @@ type peerRequest struct {
 	Build   bool             `cbor:"20,keyasint,omitempty"`  // asks for its api.Build
 	Machine bool             `cbor:"150,keyasint,omitempty"` // asks for its api.Machine
 	Files   bool             `cbor:"151,keyasint,omitempty"` // with its settings
+
+	Incidents bool `cbor:"180,keyasint,omitempty"` // asks for its record of incidents, an incidentsAnswer
 }
 
 // timeout is how long a member may take for the answer.
@@ -181,6 +183,8 @@ func (p *peerRequests) answer(ctx context.Context, from membership.NodeID, m *pe
 		what = p.secretsHere(ctx)
 	} else if m.Machine {
 		what = p.d.machineHere(m.Files)
+	} else if m.Incidents {
+		what = incidentsAnswer{p.d.incidents.list()}
 	} else if m.Build {
 		what = p.buildHere()
 	} else if m.Links {

@@ -100,7 +100,7 @@ func (p Paths) setAside() error {
 		return err
 	}
 	// The log goes last: with it the node counts as configured.
-	for _, name := range []string{p.peersFile(), p.decisionDir(), p.keyDir(), p.logDir()} {
+	for _, name := range []string{p.peersFile(), p.decisionDir(), p.incidentsFile(), p.keyDir(), p.logDir()} {
 		if err := os.Rename(name, filepath.Join(p.oldDir(), filepath.Base(name))); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -116,6 +116,13 @@ func (t *timings) heard(n membership.NodeID) {
 	t.signs[n] = now
 }
 
+// lastHeard returns the time of the last sign of life of a node, or zero.
+func (t *timings) lastHeard(n membership.NodeID) time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.signs[n]
+}
+
 // happened follows what becomes of lost nodes and their services.
 func (t *timings) happened(before, after *command.State, list []api.Event) {
 	now := t.now()

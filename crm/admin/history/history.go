@@ -1,5 +1,6 @@
 // Package history tells what came of the decisions of a cluster. A decision says what was wanted; whether it happened is
-// known only from the results of its operations.
+// known only from the results of its operations. It also records incidents (Recorder, which each daemon feeds) and
+// describes them (Report), for the shell, the page and the exported file.
 package history
 
 import (
@@ -83,7 +84,7 @@ func fencingAfter(fencings []command.FencingRecord, node string, index uint64) *
 	return nil
 }
 
-// carriedOut returns a line of a decision if the decision completed it, the stop if it got only so far, and else nothing.
+// carriedOut returns a line of a decision if the decision completed it, the start or stop if it got only so far, and else nothing.
 func carriedOut(line string, words []string, decision string, done map[result][]string) []string {
 	details := words[2:]
 	if end := slices.Index(details, ")"); end >= 0 {
@@ -94,6 +95,9 @@ func carriedOut(line string, words []string, decision string, done map[result][]
 	}
 	if slices.ContainsFunc(lastTask[words[0]], func(task string) bool { return on(task) >= 0 }) {
 		return []string{line}
+	}
+	if at := on("start"); at >= 0 && words[0] == "Promote" {
+		return []string{fmt.Sprintf("Start %s ( %s )", words[1], details[at])}
 	}
 	if at := on("stop"); at >= 0 {
 		return []string{fmt.Sprintf("Stop %s ( %s )", words[1], details[at])}

@@ -48,6 +48,8 @@ type Backend interface {
 	Builds(ctx context.Context) ([]api.Build, error)
 	// Machines says what the nodes know of their machines, with files also their settings.
 	Machines(ctx context.Context, files bool) ([]api.Machine, error)
+	// Incidents returns those that the nodes have recorded, newest first.
+	Incidents(ctx context.Context) ([]api.Incident, error)
 	// Audits asks the audit logs of all nodes.
 	Audits(ctx context.Context, q audit.Query) ([]audit.Answer, error)
 	// AllDecisions lists also what others decided.

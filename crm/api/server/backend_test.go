@@ -110,6 +110,8 @@ func (b *fakeBackend) Agents(context.Context, string) ([]string, error) { return
 
 func (b *fakeBackend) Decisions(context.Context, int) ([]api.Decision, error) { return nil, nil }
 
+func (b *fakeBackend) Incidents(context.Context) ([]api.Incident, error) { return nil, nil }
+
 func (b *fakeBackend) Figures() api.Figures { return api.Figures{} }
 
 func (b *fakeBackend) Audits(context.Context, audit.Query) ([]audit.Answer, error) { return nil, nil }

@@ -84,6 +84,7 @@ var errorCodes = []errorCode{
 
 	{"no-decision", "The decision is not known: the node that made it is offline, or it was long ago.", "",
 		[]string{"each node keeps those that it made as leader", `"crm history decisions" lists what is known`}},
+	{"no-incident", "The incident is not on record. Each node keeps the newest 50 that happened while it was online.", "`crm history incidents` lists them.", nil},
 	{"log-damaged", "An audit log is not as it was written: a record was changed, or its end is missing.", "Whoever did it may have had root's rights on that node. `crm audit forward` keeps a copy elsewhere.",
 		[]string{"keep the folders as they are, and compare them with what was sent elsewhere"}},
 	{"no-recipient", "A backup is encrypted to somebody, and nobody is named.", "Keep the key outside the cluster, or a fire takes both.", nil},

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/base/plain"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 )
 
@@ -31,6 +32,9 @@ func historyLevel() *level {
 		{name: "exclude", args: "[PATTERN | clear]", example: "history exclude monitor", help: "leave out events that match a regular expression; without one, list those in force", session: true, run: (*Shell).cmdExclude},
 		{name: "decisions", json: true, aliases: []string{"transitions", "peinputs"}, args: "[NUMBER]", example: "history decisions 50", help: "list what the cluster decided, and on which node; - marks those of which \"crm explain --at\" has no input any more", run: (*Shell).cmdDecisions},
 		{name: "transition", args: "ID [RESOURCE [NODE]]", example: "history transition 3.17", help: "show a decision again: what it did, or why a resource went where it did", run: (*Shell).cmdTransition},
+		{name: "incidents", json: true, example: "history incidents", help: "list the failures of nodes and resources, with their effect on services", run: (*Shell).cmdIncidents},
+		{name: "incident", json: true, args: "[ID] [--html FILE]", example: "history incident --html post-mortem.html",
+			help: "show an incident, by default the newest: detection, fencing, each operation and each outage; or export it as one HTML file", run: (*Shell).cmdIncident},
 		{name: "fencing", json: true, help: "list fencings: who, by what, with which result", example: "history fencing", run: (*Shell).cmdFencingHistory},
 		{name: "revisions", json: true, args: "[NUMBER]", example: "history revisions 10", help: "list changes of the configuration", run: (*Shell).cmdRevisions},
 		{name: "diff", json: true, aliases: []string{"wdiff"}, args: "[REVISION [REVISION]]", example: "history diff 120 125", help: "list what changed between two revisions of the configuration", run: (*Shell).cmdDiffRevisions},
@@ -74,7 +78,11 @@ func (s *Shell) events(ctx context.Context) ([]event, error) {
 			h := &n.History[j]
 			for k := range h.Operations {
 				o := &h.Operations[k]
-				if o.LastRCChange <= 0 {
+				// A failure is recorded twice, and an operation that is under way has no result yet.
+				twice := slices.ContainsFunc(h.Operations[:k], func(x cib.HistoryOp) bool {
+					return x.CallID == o.CallID && x.Operation == o.Operation && x.RC == o.RC && x.LastRCChange == o.LastRCChange
+				})
+				if o.LastRCChange <= 0 || o.Status < 0 || twice {
 					continue
 				}
 				text := fmt.Sprintf("%s of %s on %s: rc=%d", o.Operation, h.ID, n.Name, o.RC)
