@@ -44,7 +44,7 @@ func (s *Shell) printTop(o *health.Outlook, v *api.Verdict, leader string, width
 		}
 	}
 	running, total := health.RunningServices(c)
-	head := fmt.Sprintf("%s: %d of %d nodes online, %d of %d services running. ", health.Word(v.Health), online, len(c.Nodes), running, total)
+	head := fmt.Sprintf("%s: %d of %d nodes online, %d of %d resources running. ", health.Word(v.Health), online, len(c.Nodes), running, total)
 	if o.Quorate {
 		head += leader + " is the leader."
 	} else {
@@ -54,6 +54,7 @@ func (s *Shell) printTop(o *health.Outlook, v *api.Verdict, leader string, width
 		head += " Fencing is OFF."
 	}
 	s.printf("%s\n", wrap(head, width, 0))
+	s.printf("%s\n", wrap(nodesByState(c), width, 2))
 	s.printNotices(v.Notices, "", width)
 	s.printf("\n")
 
@@ -109,6 +110,25 @@ func (s *Shell) printTop(o *health.Outlook, v *api.Verdict, leader string, width
 	if len(on[""]) > 0 {
 		line("Stopped", on[""])
 	}
+}
+
+// nodesByState names every node in one sentence, so that all are on the first screen however long the notices are.
+func nodesByState(c *model.Cluster) string {
+	var states []string
+	names := map[string][]string{}
+	for _, n := range c.Nodes {
+		state := status.NodeState(n)
+		if names[state] == nil {
+			states = append(states, state)
+		}
+		names[state] = append(names[state], n.Name)
+	}
+	// The states of few nodes are those that need a look.
+	slices.SortStableFunc(states, func(a, b string) int { return len(names[a]) - len(names[b]) })
+	for i, state := range states {
+		states[i] = strings.Join(names[state], ", ") + " " + state
+	}
+	return "Nodes: " + strings.Join(states, "; ") + "."
 }
 
 // wrap breaks a line between words so that it fits, and indents what follows. What is longer than a line stays whole. width 0 = as it is.

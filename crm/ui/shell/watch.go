@@ -2,16 +2,14 @@ package shell
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
-
-	"golang.org/x/term"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/base/plain"
@@ -31,6 +29,18 @@ func (s *Shell) watch(c *call, r *statusRequest) error {
 	var before *command.State
 	var changed []string
 	shown := false
+	var pages *pager // of crm top, which scrolls where the status is shortened
+	if screen && r.top {
+		ctx, quit := context.WithCancel(c.ctx)
+		defer quit()
+		c = &call{ctx: ctx, cmd: c.cmd}
+		pages = &pager{out: s.out, size: windowSize}
+		if s.colours() {
+			pages.colour = colouredStatus
+		}
+		defer s.printf("\n")
+		defer pages.listen(s.cfg.In, quit)()
+	}
 	// broken says on the screen what went wrong, and has it tried again: the daemon may be restarting.
 	broken := func(err error) error {
 		err = explain(err)
@@ -40,7 +50,12 @@ func (s *Shell) watch(c *call, r *statusRequest) error {
 		before = nil
 		// In reverse, over the first lines: what is below them stays to be read.
 		old := wrap("WHAT YOU SEE MAY BE OLD: "+plain.Line(strings.TrimSpace(err.Error())), r.width, 0)
-		if _, err := fmt.Fprintf(s.out, "\x1b[H\x1b[7m\x1b[2K%s\x1b[0m\n", strings.ReplaceAll(old, "\n", "\n\x1b[2K")); err != nil {
+		if pages != nil {
+			err = pages.warn(strings.ReplaceAll(old, "\n", " "))
+		} else {
+			_, err = fmt.Fprintf(s.out, "\x1b[H\x1b[7m\x1b[2K%s\x1b[0m\n", strings.ReplaceAll(old, "\n", "\n\x1b[2K"))
+		}
+		if err != nil {
 			return err
 		}
 		select {
@@ -81,10 +96,7 @@ func (s *Shell) watch(c *call, r *statusRequest) error {
 			}
 			continue
 		}
-		width, height, err := term.GetSize(int(os.Stdout.Fd()))
-		if err != nil || height < 5 {
-			width, height = 80, 24
-		}
+		width, height := windowSize()
 		r.width = width
 		var text bytes.Buffer
 		out, errs := s.out, s.err
@@ -107,7 +119,17 @@ func (s *Shell) watch(c *call, r *statusRequest) error {
 		for _, l := range changed {
 			news = append(news, strings.Split(wrap(l, width, len(time.TimeOnly)+1), "\n")...)
 		}
-		lines := fitScreen(head, strings.Split(strings.TrimRight(text.String(), "\n"), "\n"), news, width, height-1)
+		lines := strings.Split(strings.TrimRight(text.String(), "\n"), "\n")
+		if pages != nil {
+			if len(news) > 0 {
+				lines = slices.Concat(lines, []string{"", "Changed:"}, news)
+			}
+			if err := pages.show(lines, time.Now().Format(time.TimeOnly)); err != nil {
+				return err
+			}
+			continue
+		}
+		lines = fitScreen(head, lines, news, width, height-1)
 		page := strings.Join(lines, "\n")
 		if s.colours() {
 			page = colouredStatus(page)
@@ -125,6 +147,7 @@ const shownChanges = 3
 // fitScreen puts the head, the status and what changed last on a screen of so many lines. What does not fit is taken out where it
 // says least: lines of the lists of resources, operations and the history, while what is wrong stays.
 func fitScreen(head string, status, changed []string, width, height int) []string {
+	status = wrapLines(status, width)
 	rows := func(list []string) (n int) {
 		for _, l := range list {
 			n += 1 + max(0, len([]rune(l))-1)/max(width, 1)
@@ -151,6 +174,15 @@ func fitScreen(head string, status, changed []string, width, height int) []strin
 		status = append(slices.Clip(status), "... a larger window has room for more")
 	}
 	return append(append([]string{head, ""}, status...), tail...)
+}
+
+// wrapLines breaks long lines between words. What follows is indented more than the line.
+func wrapLines(lines []string, width int) (out []string) {
+	for _, line := range lines {
+		indent := len(line) - len(strings.TrimLeft(line, " *"))
+		out = append(out, strings.Split(wrap(line, width, min(indent+2, width/2)), "\n")...)
+	}
+	return out
 }
 
 // longSections are those that give way first.
