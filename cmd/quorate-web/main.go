@@ -3,6 +3,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -59,11 +60,20 @@ func main() {
 				},
 			},
 			{
-				Name: "metrics", Usage: "print the metrics once, as text for Prometheus", Flags: []cli.Flag{socket, host},
+				Name: "metrics", Usage: "print the metrics once, as text for Prometheus; with --listen, serve them and nothing else",
+				Flags: []cli.Flag{socket, host,
+					&cli.StringFlag{Name: "listen", Usage: "address and port; others than loopback need --cert and --key"},
+					&cli.StringFlag{Name: "cert", Usage: "certificate in PEM"}, &cli.StringFlag{Name: "key", Usage: "its key in PEM"}},
 				Action: func(c *cli.Context) error {
 					d, err := daemon(c)
 					if err != nil {
 						return err
+					}
+					if listen := c.String("listen"); listen != "" {
+						return web.Run(ctx, web.Config{Daemon: d, Listen: listen, Cert: c.String("cert"), Key: c.String("key"), MetricsOnly: true, Out: os.Stdout})
+					}
+					if c.IsSet("listen") || c.IsSet("cert") || c.IsSet("key") {
+						return errors.New("serving the metrics needs --listen ADDRESS:PORT")
 					}
 					return web.WriteMetrics(ctx, d, os.Stdout)
 				},

@@ -90,11 +90,13 @@ install_all() {
         done
     done
     for f in "$top"/bin/man/*; do [ -f "$f" ] && put 0644 "bin/man/$(basename "$f")" "$PREFIX/share/man/man8/$(basename "$f")"; done
-    unit=$(mktemp)
-    sed -e "s|/usr/sbin/|$PREFIX/sbin/|g" -e "s|/usr/share/|$PREFIX/share/|g" "$top/docs/dist/quorated.service" > "$unit"
-    install -D -m 0644 "$unit" "$DESTDIR$PREFIX/lib/systemd/system/quorated.service"
-    rm -f "$unit"
-    echo "$PREFIX/lib/systemd/system/quorated.service" >> "$list"
+    for name in quorated quorate-metrics; do
+        unit=$(mktemp)
+        sed -e "s|/usr/sbin/|$PREFIX/sbin/|g" -e "s|/usr/share/|$PREFIX/share/|g" "$top/docs/dist/$name.service" > "$unit"
+        install -D -m 0644 "$unit" "$DESTDIR$PREFIX/lib/systemd/system/$name.service"
+        rm -f "$unit"
+        echo "$PREFIX/lib/systemd/system/$name.service" >> "$list"
+    done
     put 0644 docs/dist/sysusers.conf "$PREFIX/lib/sysusers.d/quorate.conf"
     put 0644 docs/dist/tmpfiles.conf "$PREFIX/lib/tmpfiles.d/quorate.conf"
     put_beside 0644 docs/dist/crm.bash "$PREFIX/share/bash-completion/completions/crm" "$share/crm.bash"

@@ -72,11 +72,11 @@ func (o *Outlook) exposures() (list []exposure) {
 	return list
 }
 
-// unfenceable finds the nodes that nothing could fence. No device is asked: one counts as working on a node unless it
+// fenceCheck finds out what could fence each node. No device is asked: one counts as working on a node unless it
 // has failed there and does not run there, or has failed and runs nowhere.
-func (o *Outlook) unfenceable(online []string) (list []exposure) {
+func (o *Outlook) fenceCheck() fencecheck.Result {
 	if o.State == nil || !o.Cluster.Options.FencingEnabled {
-		return nil
+		return fencecheck.Result{}
 	}
 	active, failed := map[string][]string{}, map[string][]string{}
 	EachPrimitive(o.Cluster.Resources, func(r *model.Resource) {
@@ -89,12 +89,16 @@ func (o *Outlook) unfenceable(online []string) (list []exposure) {
 			failed[f.Resource.ConfigID] = append(failed[f.Resource.ConfigID], f.Node.Name)
 		}
 	}
-	check := fencecheck.Run(o.State, nil, func(device, node, operation string) fencecheck.Answer {
+	return fencecheck.Run(o.State, nil, func(device, node, operation string) fencecheck.Answer {
 		works := len(failed[device]) == 0 || slices.Contains(active[device], node) || len(active[device]) > 0 && !slices.Contains(failed[device], node)
 		return fencecheck.Answer{Node: node, OK: works && operation == "monitor"}
 	})
-	for _, n := range check.Nodes {
-		if len(n.By)+len(n.Asked) == 0 && n.Watchdog == 0 && slices.Contains(online, n.Node) {
+}
+
+// unfenceable finds the nodes that nothing could fence.
+func (o *Outlook) unfenceable(online []string) (list []exposure) {
+	for _, n := range o.Readiness() {
+		if !n.Ready && slices.Contains(online, n.Node) {
 			list = append(list, exposure{kind: unfenceable, node: n.Node})
 		}
 	}

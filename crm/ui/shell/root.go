@@ -50,7 +50,7 @@ func root() *level {
 		{name: "version", json: true, args: "[--verify] [--key FILE]", example: "crm version --verify", help: "print the version; with --verify, compare the installed files with the list that was installed with them",
 			run: (*Shell).cmdVersion},
 		{name: "web", args: "[--listen ADDRESS:PORT] [--cert FILE --key FILE] [--metrics]", example: "crm web", help: "serve a page of the whole cluster, with your rights, and print the link to it", run: (*Shell).cmdWeb},
-		{name: "metrics", example: "crm metrics > /var/lib/node-exporter/quorate.prom", help: "print the metrics once, as text for Prometheus; \"crm web --metrics\" serves them", run: (*Shell).cmdWeb},
+		{name: "metrics", args: "[--listen ADDRESS:PORT [--cert FILE --key FILE]]", example: "crm metrics > /var/lib/node-exporter/quorate.prom", help: "print the metrics once, as text for Prometheus; with --listen, serve them and nothing else", run: (*Shell).cmdWeb},
 		{name: "wait", json: true, args: "[--timeout TIME]", example: "crm wait --timeout 60s", help: "wait until the cluster has nothing more to do", run: (*Shell).cmdWait},
 	}})
 }

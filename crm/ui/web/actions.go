@@ -26,6 +26,8 @@ type action struct {
 	Node string `json:"node,omitempty"`
 	// Target is the kind of On. It may be missing for nodes and resources.
 	Target ops.Target `json:"target,omitempty"`
+	// Promoted restricts a move or a ban to the promoted role.
+	Promoted bool `json:"promoted,omitempty"`
 	// Lifetime is that of a move or a ban in seconds. Zero means until it is cleared.
 	Lifetime uint32 `json:"lifetime,omitempty"`
 }
@@ -53,7 +55,7 @@ var previews = map[string]preview{
 
 // request is the order that an action stands for. Without a target, an order that nodes take is for a node.
 func (a *action) request() ops.Request {
-	r := ops.Request{Target: a.Target, Order: a.Do, Names: []string{a.On}, Node: a.Node, Message: "by the web page"}
+	r := ops.Request{Target: a.Target, Order: a.Do, Names: []string{a.On}, Node: a.Node, Promoted: a.Promoted, Message: "by the web page"}
 	if name, ok := map[string]string{"hold": "maintenance", "release": "ready"}[a.Do]; ok {
 		r.Target, r.Order = ops.Resource, name
 	}

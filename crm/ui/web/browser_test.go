@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -40,7 +41,7 @@ func cluster(t *testing.T) string {
 func socket(base, node string) string { return filepath.Join(base, node, "run", "api.sock") }
 
 // serve starts the page server with the rights of this process, and returns the link that it prints.
-func serve(t *testing.T, socket string) string {
+func serve(t testing.TB, socket string) string {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	r, w := io.Pipe()
@@ -54,7 +55,7 @@ func serve(t *testing.T, socket string) string {
 }
 
 // printed reads the link from what "crm web" prints.
-func printed(t *testing.T, r io.Reader) string {
+func printed(t testing.TB, r io.Reader) string {
 	t.Helper()
 	said := make([]byte, 4096)
 	n, err := r.Read(said)
@@ -66,7 +67,7 @@ func printed(t *testing.T, r io.Reader) string {
 }
 
 // browse opens a link in a new browser and waits until a service is there.
-func browse(t *testing.T, link string) context.Context {
+func browse(t testing.TB, link string) context.Context {
 	t.Helper()
 	chrome, err := exec.LookPath("chromium")
 	if err != nil {
@@ -89,7 +90,7 @@ func browse(t *testing.T, link string) context.Context {
 	return tab
 }
 
-func do(t *testing.T, ctx context.Context, actions ...chromedp.Action) {
+func do(t testing.TB, ctx context.Context, actions ...chromedp.Action) {
 	t.Helper()
 	late, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -99,7 +100,7 @@ func do(t *testing.T, ctx context.Context, actions ...chromedp.Action) {
 }
 
 // value evaluates an expression on the page.
-func value[T any](t *testing.T, ctx context.Context, expression string, options ...chromedp.EvaluateOption) (v T) {
+func value[T any](t testing.TB, ctx context.Context, expression string, options ...chromedp.EvaluateOption) (v T) {
 	t.Helper()
 	do(t, ctx, chromedp.Evaluate(expression, &v, options...))
 	return v
@@ -150,93 +151,167 @@ func waitText(t *testing.T, ctx context.Context, selector, want string) string {
 	return ""
 }
 
+// click presses the button or link with a label: that of the dialog, if one is open. It finds and presses in one step,
+// since a notice that comes or goes would put another one under the mouse.
 func click(label string) chromedp.Action {
-	return press(`//button[contains(., "` + label + `")]`)
+	return until(`(b => b && (b.click(), true))([...(document.querySelector('dialog[open]') ?? document).querySelectorAll('button:enabled, a')]
+		.find(b => b.textContent.trim().startsWith(` + strconv.Quote(label) + `)))`)
 }
 
-// press waits for a button to be there and presses it in one step: a notice that comes or goes would put another one under the mouse.
-func press(xpath string) chromedp.Action {
-	return chromedp.Poll(`(b => b && b.offsetParent && !b.disabled && (b.click(), true))(document.evaluate('`+xpath+`', document).iterateNext())`, nil,
-		chromedp.WithPollingInterval(50*time.Millisecond))
+// until waits for an expression to be true.
+func until(expression string) chromedp.Action {
+	return chromedp.Poll("!!("+expression+")", nil, chromedp.WithPollingInterval(50*time.Millisecond))
 }
 
-// choose picks an option of a select, as a hand does.
-func choose(selector, option string) chromedp.Action {
-	return chromedp.Evaluate(`(() => { const s = document.querySelector('`+selector+`'); s.value = '`+option+`'; s.onchange(); })()`, nil)
+// enter sets the value of a field to that of an expression, in which e is the field.
+func enter(selector, expression string) chromedp.Action {
+	return until(`(e => e && (e.value = ` + expression + `, ['input', 'change'].every(name => e.dispatchEvent(new Event(name)))))
+		(document.querySelector(` + strconv.Quote(selector) + `))`)
 }
 
-func TestBrowser_Look(t *testing.T) {
-	base := cluster(t)
-	ctx := browse(t, serve(t, socket(base, "alpha")))
-	waitText(t, ctx, "#sum", "3 of 3 nodes online")
-	do(t, ctx, chromedp.Evaluate(`document.getElementById('map').open = true`, nil), chromedp.WaitVisible("#links svg", chromedp.ByQuery))
-	for _, s := range []struct {
-		name string
-		w, h int64
-		dark bool
-	}{{"now-390-dark", 390, 844, true}, {"now-390", 390, 844, false}, {"now-1280", 1280, 900, false}, {"now-1280-dark", 1280, 900, true}, {"now-2560", 2560, 1300, false}, {"now-2560-dark", 2560, 1300, true}} {
-		do(t, ctx, size(s.w, s.h, s.dark))
-		shot(t, ctx, s.name)
+// visit loads the URL of a view, as from a bookmark, and waits for an element.
+func visit(t *testing.T, ctx context.Context, path, selector string) {
+	t.Helper()
+	do(t, ctx, chromedp.Navigate(value[string](t, ctx, "location.origin")+path), chromedp.WaitReady(selector, chromedp.ByQuery))
+}
+
+// look shows the view on a phone, a laptop and a wall screen. It must fit each. With QUORATE_SHOTS it does so in both themes.
+func look(t *testing.T, ctx context.Context, name string) {
+	t.Helper()
+	for _, window := range [][2]int64{{390, 844}, {2560, 1300}, {1280, 900}} {
+		if os.Getenv("QUORATE_SHOTS") != "" {
+			do(t, ctx, size(window[0], window[1], true))
+			shot(t, ctx, fmt.Sprintf("%s-%d-dark", name, window[0]))
+		}
+		do(t, ctx, size(window[0], window[1], false))
+		shot(t, ctx, fmt.Sprintf("%s-%d", name, window[0]))
 		if value[bool](t, ctx, "document.documentElement.scrollWidth > innerWidth") {
-			t.Errorf("%s: the page is wider than the window", s.name)
+			t.Errorf("%s is wider than a window of %d px", name, window[0])
 		}
 	}
-	do(t, ctx, size(1280, 900, false))
+}
+
+// row selects the row of a resource in the table of services.
+func row(id string) string { return `tr[data-key="` + id + `"]` }
+
+// nodeOf returns the node that runs a resource which is in no group.
+func nodeOf(t *testing.T, ctx context.Context, id string) string {
+	t.Helper()
+	return value[string](t, ctx, `fetch('/api/view').then(r => r.json()).then(v => v.status.resources.find(r => r.id === '`+id+`').nodes[0])`, awaitPromise)
+}
+
+func TestBrowser_Status(t *testing.T) {
+	ctx := browse(t, serve(t, socket(cluster(t), "alpha")))
+	waitText(t, ctx, "#sum", "3 of 3 nodes online")
+	for _, want := range []string{"3 of 3 votes", "3 of 3 ready", "3 of 3 up", "Latency up to", "crm backup"} {
+		waitText(t, ctx, "#protection", want)
+	}
+	waitText(t, ctx, `.node[data-key="beta"]`, "127.0.11.2")
+	waitText(t, ctx, `.node[data-key="beta"]`, "Ready: power")
+	waitText(t, ctx, row("site"), "Group of 2")
+	waitText(t, ctx, row("web3"), "127.0.11.9:8083")
+	waitText(t, ctx, row("broken")+".is-bad", "Down")
+	if waitText(t, ctx, "#devices", "power"); value[bool](t, ctx, "!!document.querySelector('"+row("power")+"')") {
+		t.Error("the fence device is among the services")
+	}
+	look(t, ctx, "status")
 
 	// What an agent wrote stays text.
 	if got := waitText(t, ctx, "#troubles", "start of broken failed"); !strings.Contains(got, "<img src=x onerror=alert(1)>") || value[int](t, ctx, "document.images.length") != 0 {
 		t.Errorf("the name of a program became markup: %s", got)
 	}
 
-	// What is done to a service is not done to one whose card was open before.
-	if other := value[string](t, ctx, `(() => { const all = flat(view.status.resources), at = n => String(all.find(r => r.id === n)?.nodes);
-		const other = ['web4', 'web5', 'web6', 'web7', 'web8', 'web1', 'web2'].find(n => at(n) === at('web3')); card('resource', other); $('card').close(); return other; })()`); other == "" {
-		t.Error("web3 is alone on its node")
-	}
-
-	// By keyboard: find a service, open it, see why it is there and what would be if.
-	do(t, ctx, chromedp.KeyEvent("/"), chromedp.KeyEvent("web3"), chromedp.KeyEvent("\t"), chromedp.KeyEvent("\t"), chromedp.KeyEvent("\t"), chromedp.KeyEvent("\r"), chromedp.WaitVisible("#card", chromedp.ByQuery))
-	if got := waitText(t, ctx, "#cardname", ""); got != "web3" {
-		t.Errorf("the keys lead to %q", got)
-	}
+	// By keyboard: find a service and open it. The browser's Back returns.
+	do(t, ctx, chromedp.KeyEvent("/"), chromedp.KeyEvent("web3"), chromedp.KeyEvent("\t\t\t\t\r"), until("location.pathname === '/service/web3'"))
 	waitText(t, ctx, "#why", "web3 is wanted on")
-	waitText(t, ctx, "#happened", "start on")
-	shot(t, ctx, "why")
-	on := value[string](t, ctx, "view.status.resources.find(r => r.id === 'web3').nodes[0]")
-	do(t, ctx, choose("#if", "node "+on+" lost"))
-	waitText(t, ctx, "#why", "by fencing the node")
-	do(t, ctx, choose("#if", ""))
+	do(t, ctx, chromedp.Evaluate("history.back()", nil), chromedp.WaitReady("#protection", chromedp.ByQuery))
+}
 
-	// An action with its plan.
-	// The page may renew the buttons between the search for one and a click at its place.
-	do(t, ctx, chromedp.Evaluate(`[...document.querySelectorAll('#cardacts button')].find(b => b.textContent === 'Stop').click()`, nil), chromedp.WaitVisible("#ask", chromedp.ByQuery))
-	waitText(t, ctx, "#askdoes", "Stop web3")
-	waitText(t, ctx, "#askstops", "web3")
-	shot(t, ctx, "plan")
-	do(t, ctx, chromedp.Click("#yes", chromedp.ByQuery), chromedp.WaitNotVisible("#yes", chromedp.ByQuery), chromedp.Click("#no", chromedp.ByQuery), press(`//*[@id="close"]`))
-	do(t, ctx, chromedp.Evaluate(`$('find').value = ''; $('find').oninput()`, nil))
-	waitText(t, ctx, ".node.none", "web3")
+func TestBrowser_Service(t *testing.T) {
+	ctx := browse(t, serve(t, socket(cluster(t), "alpha")))
+	visit(t, ctx, "/service/web2", `.graph [aria-label="web2 starts after and runs with web1."]`)
+	waitText(t, ctx, ".side", "127.0.11.9:8082")
+	look(t, ctx, "service")
 
-	// The past, and the definition with its plan.
-	do(t, ctx, click("Then"))
-	waitText(t, ctx, "#line", "Stop")
-	waitText(t, ctx, "#line", "start of broken on")
-	shot(t, ctx, "then")
-	do(t, ctx, press(`//ol[@id="line"]//button`), chromedp.WaitVisible("#past", chromedp.ByQuery))
-	waitText(t, ctx, "#sum", "Now: ") // what is below is the past
-	shot(t, ctx, "past")
-	do(t, ctx, click("Back to the present"), click("Definition"))
-	for deadline := time.Now().Add(10 * time.Second); !value[bool](t, ctx, "definition.value.includes('[primitives.web3')"); {
-		if time.Now().After(deadline) {
-			t.Fatal("the definition does not come")
-		}
-		time.Sleep(50 * time.Millisecond)
+	visit(t, ctx, "/service/web3", "#why")
+	if got := waitText(t, ctx, "#happened", "Start web3"); strings.Count(strings.ToLower(got), "start") != 1 {
+		t.Errorf("one start is not one row: %s", got)
 	}
-	do(t, ctx, chromedp.Evaluate(`definition.value = definition.value.replace('"Stopped"', '"Started"'); definition.oninput()`, nil), click("Show the plan"))
-	waitText(t, ctx, "#editplan", "web3")
-	shot(t, ctx, "definition")
-	do(t, ctx, click("Apply it"), click("Now"))
-	waitText(t, ctx, "#sum", "10 of 11 services running")
+	on := nodeOf(t, ctx, "web3")
+	do(t, ctx, enter("#if", "'node "+on+" lost'"))
+	waitText(t, ctx, "#why", "by fencing the node")
+
+	// A move shows its plan first, and leaves a pin that can be removed.
+	do(t, ctx, click("Move"))
+	waitText(t, ctx, "#askdoes", "Move web3 from "+on)
+	waitText(t, ctx, "#askstops", "web3")
+	look(t, ctx, "move")
+	do(t, ctx, click("Move web3 to"))
+	waitText(t, ctx, ".pin", "web3 is pinned to")
+	do(t, ctx, click("Remove pin"), click("Remove the pin of web3"), chromedp.WaitNotPresent(".pin", chromedp.ByQuery))
+
+	// A service that is stopped on purpose does not look like one that is down.
+	do(t, ctx, click("Stop"), click("Stop web3"), chromedp.WaitNotPresent("dialog[open]", chromedp.ByQuery), click("Status"))
+	waitText(t, ctx, row("web3")+".is-off", "Stopped")
+	do(t, ctx, click("web3"), click("Start"), click("Start web3"))
+	waitText(t, ctx, ".heading", "Running")
+
+	// Fencing is not done by one click.
+	visit(t, ctx, "/node/gamma", ".card.dangerous")
+	look(t, ctx, "node")
+	do(t, ctx, click("Fence gamma"))
+	waitText(t, ctx, "dialog.dangerous", "What will happen")
+	look(t, ctx, "fence")
+	do(t, ctx, until("document.getElementById('yes').disabled"), enter("#typed", "'gamma'"), until("!document.getElementById('yes').disabled"), click("Cancel"))
+
+	do(t, ctx, click("History"))
+	waitText(t, ctx, "#line", "Stop web3")
+	waitText(t, ctx, "#line", "start of broken on")
+	look(t, ctx, "history")
+	do(t, ctx, click("Show decision"), chromedp.WaitVisible("#past", chromedp.ByQuery))
+	look(t, ctx, "decision")
+}
+
+func TestBrowser_Configuration(t *testing.T) {
+	ctx := browse(t, serve(t, socket(cluster(t), "alpha")))
+	visit(t, ctx, "/configuration", ".drawing .table")
+
+	// A draft with an error survives a reload, and the error stands at its line.
+	do(t, ctx, enter("#definition", `e.value + '\n[primitives.extra]\nagent = "ocf:quorate:Htpp"\nmeta = { target-role = "Stopped" }\n'`))
+	visit(t, ctx, "/configuration", "#draft .pill")
+	do(t, ctx, click("Line"))
+	waitText(t, ctx, ".drawing .bad em", "Htpp")
+	do(t, ctx, until(`[...document.querySelectorAll('.plan button')].at(-1).disabled`))
+	look(t, ctx, "configuration")
+	do(t, ctx, enter("#definition", `e.value.replace('Htpp', 'Http')`))
+	waitText(t, ctx, ".diff", "extra")
+	do(t, ctx, click("Apply changes"))
+	waitText(t, ctx, "#editplan", "were applied")
+	visit(t, ctx, "/configuration", ".drawing .table")
+	do(t, ctx, until("!document.querySelector('#draft .pill')"), enter("#definition", `e.value.replace(/\[primitives\.extra\][^[]*/, '')`), click("Apply changes"))
+	waitText(t, ctx, "#editplan", "were applied")
+
+	// The form refuses what the plan refuses, and adds what it accepts.
+	do(t, ctx, click("Add a service"), click("service"), enter("[name=id]", "'site'"), enter("[name=unit]", "'nginx'"), click("Preview changes"))
+	waitText(t, ctx, "#problems", "site")
+	do(t, ctx, click("Choose another"))
+	look(t, ctx, "add")
+	do(t, ctx, enter("#find", "'quorate'"), click("ocf:quorate:Http"), enter("[name=id]", "'portal'"), enter("[name=listen]", "'127.0.11.9:8090'"),
+		enter("[name=state]", strconv.Quote(cluster(t))), enter("[name=binary]", strconv.Quote(labProgram(t))), click("Preview changes"))
+	waitText(t, ctx, "#editplan", "Start portal on")
+	look(t, ctx, "form")
+	do(t, ctx, click("Add service"), click("Open portal"))
+	waitText(t, ctx, ".heading", "Running")
+}
+
+// labProgram is what the agent Http starts.
+func labProgram(t *testing.T) string {
+	t.Helper()
+	path, err := filepath.Abs("../../../bin/quorate-lab")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
 }
 
 // Who may only look is refused, with the reason, and nothing happens.
@@ -265,19 +340,19 @@ func TestBrowser_Reader(t *testing.T) {
 	defer func() { reader.Process.Kill(); reader.Wait() }()
 	ctx := browse(t, printed(t, out))
 	waitText(t, ctx, "#sum", "3 of 3 nodes online")
-	do(t, ctx, click("web5"), chromedp.WaitVisible("#card", chromedp.ByQuery), press(`//div[@id="cardacts"]/button[text()="Stop"]`))
+	do(t, ctx, click("web5"), click("Stop"))
 	waitText(t, ctx, "#askdoes", "Stop web5")
 	waitText(t, ctx, "#askdenied", "You may not stop a resource: daemon (uid:1) has only the role reader. Ask somebody who may: root.")
-	waitText(t, ctx, "#cardlooks", "change nothing")
-	if value[bool](t, ctx, "$('yes').offsetParent !== null") {
+	waitText(t, ctx, "#looks", "change nothing")
+	if value[bool](t, ctx, "!!document.getElementById('yes')") {
 		t.Error("the reader is offered to do it")
 	}
 	shot(t, ctx, "refused")
 	// The daemon says the same to who asks it nevertheless.
-	if got := value[string](t, ctx, "ask('/api/do', {do: 'stop', on: 'web5'}).then(() => 'done', e => e.message)", awaitPromise); !strings.Contains(got, "(uid:1) may not") {
+	if got := value[string](t, ctx, "import('/store.js').then(m => m.ask('/api/do', {do: 'stop', on: 'web5'})).then(() => 'done', e => e.message)", awaitPromise); !strings.Contains(got, "(uid:1) may not") {
 		t.Errorf("without the page: %s", got)
 	}
-	if strings.Contains(value[string](t, ctx, "document.querySelector('.node.none').textContent"), "web5") {
+	if !strings.Contains(waitText(t, ctx, ".heading", "web5"), "Running") {
 		t.Error("the refused action was carried out")
 	}
 }
@@ -294,28 +369,39 @@ func TestBrowser_Failover(t *testing.T) {
 		t.Fatal(err)
 	}
 	do(t, second, chromedp.Navigate(value[string](t, ctx, "location.origin")), chromedp.WaitVisible(`.svc`, chromedp.ByQuery))
-	do(t, ctx, size(1280, 900, false), chromedp.Evaluate(`document.getElementById('map').open = true`, nil))
-	moved := value[string](t, ctx, "view.status.resources.find(r => r.nodes && r.nodes[0] === 'gamma' && r.id.startsWith('web')).id")
-	do(t, second, press(`//button[@data-key="`+moved+`@gamma"]`), chromedp.WaitVisible("#card", chromedp.ByQuery))
-	waitText(t, second, "#cardstate", "on gamma")
+	do(t, ctx, size(1280, 900, false))
+	moved := value[string](t, ctx, `document.querySelector('.svc:not(.whole, .member):has([title="Running on gamma"])').dataset.key`)
+	do(t, second, click(moved))
+	waitText(t, second, ".heading", "on gamma")
 	kill(t, base, "gamma")
-	waitText(t, ctx, "#troubles", "gamma does not answer")
-	shot(t, ctx, "failover")
-	waitText(t, second, "#sum", "2 of 3 nodes online, 10 of 11 services running") // broken cannot start
+	do(t, ctx, front.BringToFront()) // what lies behind another page is drawn once in a while
 	for _, want := range []string{"gamma is down since", "it was fenced at", "What ran there runs now: ", moved} {
 		waitText(t, ctx, "#troubles", want)
 	}
-	// The open dialog has followed.
-	where := value[string](t, ctx, "view.status.resources.find(r => r.id === '"+moved+"').nodes[0]")
-	waitText(t, second, "#cardstate", "Started on "+where)
-	waitText(t, second, "#happened", "start on")
-	waitText(t, ctx, "#links", "gamma is heard by nobody")
-	shot(t, ctx, "recovered")
-	do(t, ctx, front.BringToFront(), click("Then")) // what lies behind another page is drawn once in a while
-	waitText(t, ctx, "#line", "reboot of gamma by")
-	do(t, ctx, press(`//ol[@id="line"]/li[contains(., "gamma")]/button`), chromedp.WaitVisible("#past svg", chromedp.ByQuery))
-	shot(t, ctx, "failover-past")
-	do(t, ctx, click("Back to the present"))
+	waitText(t, ctx, `.node[data-key="gamma"].is-bad`, "Offline")
+	waitText(t, ctx, "#links", "No node hears gamma")
+	waitText(t, ctx, row(moved), "Running")
+	look(t, ctx, "recovered")
+	where := nodeOf(t, ctx, moved)
+	waitText(t, second, ".heading", "on "+where)
+
+	// The incident explains it, on the page and in its export.
+	do(t, ctx, click("Incidents"))
+	waitText(t, ctx, "#incidents", "Node gamma was lost")
+	look(t, ctx, "incidents")
+	do(t, ctx, chromedp.Click("#incidents a", chromedp.ByQuery))
+	for _, want := range []string{"gamma sent its last heartbeat", "fenced gamma (reboot, device power)", "moved from gamma to " + where} {
+		waitText(t, ctx, "#story", want)
+	}
+	for _, want := range []string{"Detect loss of gamma", "Fence gamma", "Start " + moved} {
+		waitText(t, ctx, "#chart", want)
+	}
+	look(t, ctx, "incident")
+	incident := value[string](t, ctx, "location.pathname")
+	if file := value[string](t, ctx, "fetch(document.querySelector('a[download]').href).then(r => r.text())", awaitPromise); !strings.Contains(file, "Start "+moved) {
+		t.Errorf("the export lacks the start of %s:\n%s", moved, file)
+	}
+	do(t, ctx, click("Status"))
 
 	// What the board and the rules ask for is there after a failover.
 	backedUp(t)
@@ -332,6 +418,12 @@ func TestBrowser_Failover(t *testing.T) {
 
 	start(t, base, "gamma")
 	waitText(t, ctx, "#sum", "3 of 3 nodes online")
+
+	// The node that was lost has not seen its incident, and shows that of the others.
+	other := browse(t, serve(t, socket(base, "gamma")))
+	visit(t, other, incident, "#story")
+	waitText(t, other, "#story", "gamma joined the cluster again")
+
 	kill(t, base, "alpha")
 	waitText(t, ctx, "#old", "What you see may be old")
 	shot(t, ctx, "restart")
@@ -349,7 +441,7 @@ func TestBrowser_Failover(t *testing.T) {
 	start(t, base, "alpha")
 	do(t, ctx, chromedp.WaitNotVisible("#old", chromedp.ByQuery))
 	waitText(t, ctx, "#sum", "3 of 3 nodes online")
-	waitText(t, second, "#sum", "10 of 11 services running")
+	waitText(t, second, ".heading", "Running")
 }
 
 func kill(t *testing.T, base, node string) {

@@ -72,7 +72,7 @@ func (s *Server) planEdited(r *http.Request, in *edited) (*editing, *plan.Plan, 
 	}
 	if in.Base != "" && in.Base != digest(e.text) {
 		return nil, nil, admin.Failf("plan-changed", "the configuration was changed after this text was loaded, and applying it would undo that").
-			Next("copy what you need, press \"Discard my edits\", and edit again")
+			Next("copy what you need, press \"Discard edits\", and edit again")
 	}
 	p, err := e.planner.Text(r.Context(), e.base, definitionName, []byte(in.Text))
 	return e, p, err
@@ -83,7 +83,12 @@ func (s *Server) planDefinition(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return map[string]any{"text": p.String(), "plan": p.ID, "refused": len(p.Errors) > 0}, nil
+	var outages []string
+	for i := range p.Interrupted {
+		outages = append(outages, plan.Describe(&p.Interrupted[i]))
+	}
+	return map[string]any{"text": p.String(), "plan": p.ID, "refused": len(p.Errors) > 0,
+		"changes": p.Changes, "actions": p.Actions, "outages": outages, "errors": p.Errors, "warnings": p.Warnings()}, nil
 }
 
 func (s *Server) applyDefinition(r *http.Request) (any, error) {

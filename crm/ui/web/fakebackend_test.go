@@ -39,6 +39,14 @@ func (b stageBackend) SignOn(api.Client, uint64) (<-chan api.Message, func()) { 
 
 func (b stageBackend) AllDecisions(context.Context, int) ([]api.Decision, error) { return nil, nil }
 
+func (b stageBackend) Incidents(context.Context) ([]api.Incident, error) { return nil, nil }
+
+func (b stageBackend) Latencies(context.Context) []api.LinkState { return nil }
+
+func (b stageBackend) Machines(context.Context, bool) ([]api.Machine, error) {
+	return []api.Machine{{Node: b.local.Node, Backup: time.Unix(1000, 0)}}, nil
+}
+
 func (b stageBackend) Figures() api.Figures {
 	one := func(kind string) api.Timing {
 		return api.Timing{Kind: kind, Count: 1, Sum: time.Second, Buckets: []api.Bucket{{Most: time.Second, Count: 1}}}

@@ -19,9 +19,10 @@ import (
 // moment is one line of the time line.
 type moment struct {
 	Time     time.Time `json:"time"`
-	Kind     string    `json:"kind"` // change, done, decision (not known to be done), failure, fencing, operation
+	Kind     string    `json:"kind"` // change, done, decision (not known to be done), failure, fencing, operation, incident
 	Text     string    `json:"text"`
 	Decision string    `json:"decision,omitempty"` // id, of which the page can show the cluster as it was
+	Incident uint64    `json:"incident,omitempty"` // id
 	Bad      bool      `json:"bad,omitempty"`
 
 	place place
@@ -50,14 +51,18 @@ func (s *Server) history(r *http.Request) (any, error) {
 	if err != nil && admin.Code(err) != api.CodeNotFound { // a daemon of an earlier release keeps none
 		return nil, err
 	}
-	return moments(st, history.Steps(decisions, &results, st.Fencing), r.URL.Query().Get("of"))
+	incidents, err := s.client.Incidents(r.Context())
+	if err != nil && admin.Code(err) != api.CodeNotFound {
+		return nil, err
+	}
+	return moments(st, history.Steps(decisions, &results, st.Fencing), incidents, r.URL.Query().Get("of"))
 }
 
 // moments puts together what is known of the past, of all or of one resource or node.
-func moments(st *command.State, steps []history.Step, of string) ([]moment, error) {
+func moments(st *command.State, steps []history.Step, incidents []api.Incident, of string) ([]moment, error) {
 	out := []moment{}
 	for _, c := range st.Changes {
-		text := fmt.Sprintf("%s changed %s", c.Who(), strings.Join(c.Objects, ", "))
+		text := fmt.Sprintf("%s changed %s", c.Who(), admin.Some(c.Objects))
 		if c.Message != "" {
 			text += " (" + c.Message + ")"
 		}
@@ -94,10 +99,23 @@ func moments(st *command.State, steps []history.Step, of string) ([]moment, erro
 		out = append(out, moment{Time: time.Unix(f.Op.LastRCChange, 0), Kind: "failure", Text: text, Bad: true, place: placeOf(f.Node.Name, f.Op)})
 	}
 	if of != "" {
-		out = append(about(out, of), operationsOf(st, of)...)
+		out = append(about(out, of), operationsOf(st, steps, of)...)
+	}
+	for i := range incidents {
+		if in := &incidents[i]; of == "" || concerns(in, of) {
+			sum := history.Summarize(in)
+			out = append(out, moment{Time: sum.Began, Kind: "incident", Text: sum.Title + ". " + sum.Impact + ".", Incident: in.ID, Bad: true,
+				place: place{index: in.ID}})
+		}
 	}
 	arrange(out)
 	return out[:min(len(out), maxMoments)], nil
+}
+
+// concerns reports whether a node or resource had a part in an incident.
+func concerns(in *api.Incident, name string) bool {
+	return slices.ContainsFunc(in.Nodes, func(n api.IncidentNode) bool { return n.Name == name }) ||
+		slices.ContainsFunc(in.Outages, func(o api.Outage) bool { return o.Resource == name || o.From == name })
 }
 
 // about keeps the lines that name a resource or node.
@@ -118,8 +136,12 @@ func about(list []moment, name string) []moment {
 	return out
 }
 
-// operationsOf tells of the newest successful runs of each operation of a resource.
-func operationsOf(st *command.State, id string) (out []moment) {
+// operationsOf tells of the newest successful runs of each operation of a resource, unless a step tells of them: one start is one row.
+func operationsOf(st *command.State, steps []history.Step, id string) (out []moment) {
+	told := map[string]bool{}
+	for _, step := range steps {
+		told[step.Decision.ID] = true
+	}
 	for i := range st.Document.Status.Nodes {
 		n := &st.Document.Status.Nodes[i]
 		for _, h := range n.History {
@@ -128,6 +150,9 @@ func operationsOf(st *command.State, id string) (out []moment) {
 			}
 			for _, op := range h.Operations {
 				if op.Status != int(agents.StatusDone) || op.RC != int(agents.RCOK) || op.LastRCChange == 0 {
+					continue
+				}
+				if op.Operation == string(agents.OpMonitor) || told[placeOf(n.Name, &op).decision] {
 					continue
 				}
 				text := fmt.Sprintf("%s on %s succeeded", op.Operation, n.Name)

@@ -122,7 +122,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	votes(out, l, st)
 	own(out, l, st)
 	if !c.Remote {
-		backup(out)
+		backup(ctx, out, c.Client, l.Node)
 	}
 	if f, err := c.Client.Figures(ctx); err == nil { // a daemon of the first release has none
 		figures(out, f)

@@ -46,24 +46,14 @@ func TestBrowser_FencingFailed(t *testing.T) {
 			t.Errorf("%q is missing in %s", want, got)
 		}
 	}
-	for _, v := range []struct {
-		name string
-		w, h int64
-		dark bool
-	}{{"fencing-390", 390, 844, false}, {"fencing-390-dark", 390, 844, true}, {"fencing-1280", 1280, 900, false}, {"fencing-1280-dark", 1280, 900, true}, {"fencing-2560", 2560, 1300, true}} {
-		do(t, ctx, size(v.w, v.h, v.dark))
-		shot(t, ctx, v.name)
-		if value[bool](t, ctx, "document.documentElement.scrollWidth > innerWidth") {
-			t.Errorf("%s: the page is wider than the window", v.name)
-		}
-	}
-	do(t, ctx, size(390, 844, false), click("is off for certain"), chromedp.WaitVisible("#askvouch", chromedp.ByQuery))
+	look(t, ctx, "fencing-failed")
+	do(t, ctx, size(390, 844, false), click("Confirm that "+lost+" is off"))
 	waitText(t, ctx, "#askdoes", "Start r")
-	if !value[bool](t, ctx, "$('yes').disabled") {
-		t.Error("it can be done before somebody has vouched for it")
+	if !value[bool](t, ctx, "document.getElementById('yes').disabled") {
+		t.Error("it can be done before somebody has confirmed it")
 	}
-	do(t, ctx, chromedp.Click("#vouched", chromedp.ByQuery))
-	if value[bool](t, ctx, "$('yes').disabled") {
+	do(t, ctx, chromedp.Click("#confirmed", chromedp.ByQuery))
+	if value[bool](t, ctx, "document.getElementById('yes').disabled") {
 		t.Error("it cannot be done")
 	}
 	shot(t, ctx, "clearstate")

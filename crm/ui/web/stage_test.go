@@ -136,20 +136,10 @@ func TestBrowser_Large(t *testing.T) {
 	s, socket := newStage(t, generate.Size{Nodes: 60, Resources: 2000, Mix: "primitives", State: "steady"})
 	ctx := browse(t, serve(t, socket))
 	do(t, ctx, size(1280, 900, false))
-	waitText(t, ctx, "#sum", "60 of 60 nodes online, 2001 of 2001 services running")
-	shot(t, ctx, "large")
-	do(t, ctx, size(390, 844, true))
-	shot(t, ctx, "large-phone")
-	do(t, ctx, size(1280, 900, false))
+	waitText(t, ctx, "#sum", "60 of 60 nodes online, 2001 of 2001 resources running")
+	look(t, ctx, "large")
 
-	// Each load from the browser's point of view: the first paint of anything, and the moment when the services are painted.
-	const watch = `new Promise(done => { const look = () => document.querySelector('.svc') ? requestAnimationFrame(() => setTimeout(() =>
-		done([performance.getEntriesByName('first-contentful-paint')[0]?.startTime || 0, performance.now()]))) : setTimeout(look, 2); look(); })`
-	for range 5 {
-		var took []float64
-		do(t, ctx, chromedp.Reload(), chromedp.Evaluate(watch, &took, awaitPromise))
-		t.Logf("first paint after %.0f ms, 2,000 services on the page after %.0f ms", took[0], took[1])
-	}
+	t.Logf("2,000 services are on the page after %.0f ms", firstPaint(t, ctx))
 	weight := value[int](t, ctx, `performance.getEntriesByType('resource').concat(performance.getEntriesByType('navigation')).reduce((n, e) => n + (e.transferSize || 0), 0)`)
 	view := value[int](t, ctx, `fetch('/api/view').then(r => r.text()).then(t => t.length)`, awaitPromise)
 	t.Logf("page %d bytes, view %d bytes", weight, view)
@@ -160,7 +150,7 @@ func TestBrowser_Large(t *testing.T) {
 	// A change, from the moment when the state has it until it is painted.
 	for i := range 5 {
 		name := fmt.Sprintf("new%d", i)
-		do(t, ctx, chromedp.Evaluate(`window.seen = new Promise(done => { const look = () => document.querySelector('[data-key^="`+name+`@"]') ? requestAnimationFrame(() => done(Date.now())) : setTimeout(look, 1); look(); }); 0`, nil))
+		do(t, ctx, chromedp.Evaluate(`window.seen = new Promise(done => { const look = () => document.querySelector('[data-key="`+name+`"]') ? requestAnimationFrame(() => done(Date.now())) : setTimeout(look, 1); look(); }); 0`, nil))
 		time.Sleep(300 * time.Millisecond) // the page is at rest
 		began := time.Now()
 		s.set(func(next *command.State) {
@@ -174,7 +164,7 @@ func TestBrowser_Large(t *testing.T) {
 	}
 
 	do(t, ctx, chromedp.KeyEvent("/"), chromedp.KeyEvent("r1999"))
-	if got := waitText(t, ctx, "#count", "1 shown"); !strings.HasPrefix(got, "1 ") {
+	if got := waitText(t, ctx, "#count", "1 of 2,"); !strings.HasPrefix(got, "1 ") {
 		t.Errorf("found: %s", got)
 	}
 }

@@ -37,6 +37,11 @@ type view struct {
 	Looks   string          `json:"looks,omitempty"`  // why the caller may change nothing, and who may; "" = he may
 	// StatusOnly says that the caller may not see the configuration, nor the reasons that follow from it.
 	StatusOnly bool `json:"statusOnly,omitempty"`
+	// Fencing says what could fence each node. It is empty for who may not see the devices' parameters.
+	Fencing []health.Readiness `json:"fencing,omitempty"`
+	// Revision is that of the configuration, and Index that of the state: the page asks for details again when they change.
+	Revision uint64 `json:"revision"`
+	Index    uint64 `json:"index"`
 
 	made  time.Time // of Status
 	cause string    // what Status was made from: the same cause gives the same one
@@ -68,10 +73,11 @@ func (v *views) build(ctx context.Context, before *view) (*view, error) {
 	_, out.Zone = out.made.Zone()
 	if before != nil && before.cause == out.cause && time.Since(before.made) < statusEvery {
 		out.Status, out.made, out.Looks = before.Status, before.made, before.Looks
+		out.Fencing, out.Revision, out.Index = before.Fencing, before.Revision, before.Index
 		return out, nil
 	}
 	out.Looks = looks(ctx, v.client)
-	if out.Status, err = v.status(ctx); err != nil {
+	if out.Status, err = v.status(ctx, out); err != nil {
 		return nil, err
 	}
 	for _, usual := range usually {
@@ -80,8 +86,8 @@ func (v *views) build(ctx context.Context, before *view) (*view, error) {
 	return out, nil
 }
 
-// status is the report of the cluster as JSON.
-func (v *views) status(ctx context.Context) ([]byte, error) {
+// status is the report of the cluster as JSON. It enters into out what else comes from the same state.
+func (v *views) status(ctx context.Context, out *view) ([]byte, error) {
 	c := admin.Connect(v.client)
 	now, err := c.ReadBy(ctx, (*editor.Live).Overview)
 	if err != nil {
@@ -94,6 +100,10 @@ func (v *views) status(ctx context.Context) ([]byte, error) {
 	verdict, err := health.Ask(ctx, c, now)
 	if err != nil {
 		return nil, err
+	}
+	out.Revision, out.Index = now.State.Revision, now.State.Index
+	if !out.StatusOnly {
+		out.Fencing = o.Readiness()
 	}
 	return json.Marshal(o.Report(now.Leader, verdict))
 }

@@ -64,6 +64,9 @@ type Config struct {
 	Metrics bool // serve /metrics to whoever can connect
 	Out     io.Writer
 	In      io.Reader // each line on it is a wish for one more link; nil = nobody is there to wish
+
+	// MetricsOnly serves /metrics and no page. It also starts while the daemon is down, which the metrics then report.
+	MetricsOnly bool
 }
 
 // Server is one page server.
@@ -95,7 +98,7 @@ func Run(ctx context.Context, cfg Config) error {
 	if !loopback && !s.secure {
 		return fmt.Errorf("%s can be reached from other machines: give a certificate (--cert FILE --key FILE), or listen on %s and come by an ssh tunnel", cfg.Listen, DefaultListen)
 	}
-	if _, err := s.client.Local(ctx); err != nil {
+	if _, err := s.client.Local(ctx); err != nil && !cfg.MetricsOnly {
 		return err
 	}
 	l, err := net.Listen("tcp", cfg.Listen)
@@ -118,6 +121,23 @@ func Run(ctx context.Context, cfg Config) error {
 	if s.secure {
 		scheme = "https"
 	}
+	if cfg.MetricsOnly {
+		fmt.Fprintf(cfg.Out, "Serving %s://%s/metrics\n", scheme, l.Addr())
+	} else {
+		s.printLinks(scheme, l)
+	}
+	srv := &http.Server{Handler: s.Handler(), ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 32 << 10, BaseContext: func(net.Listener) context.Context { return ctx }}
+	stop := context.AfterFunc(ctx, func() { srv.Close() })
+	defer stop()
+	if err := srv.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+// printLinks prints the first link, and another for each line of input.
+func (s *Server) printLinks(scheme string, l net.Listener) {
+	cfg := s.cfg
 	fmt.Fprintf(cfg.Out, "Open this link, which is good once and carries your rights:\n\n  %s://%s/login?link=%s\n\n", scheme, l.Addr(), s.newLink())
 	if cfg.In != nil {
 		fmt.Fprint(cfg.Out, "Enter gives a link for one more browser. ")
@@ -128,13 +148,6 @@ func Run(ctx context.Context, cfg Config) error {
 		}()
 	}
 	fmt.Fprintln(cfg.Out, "Ctrl-C ends it.")
-	srv := &http.Server{Handler: s.Handler(), ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 32 << 10, BaseContext: func(net.Listener) context.Context { return ctx }}
-	stop := context.AfterFunc(ctx, func() { srv.Close() })
-	defer stop()
-	if err := srv.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) {
-		return err
-	}
-	return nil
 }
 
 func random() string {
@@ -205,6 +218,10 @@ func (s *Server) hostAllowed(host string) bool {
 	return s.secure // the certificate says which names are right
 }
 
+// pagePaths are the URLs of the page's views. page.js has the same list.
+var pagePaths = []string{"/status", "/service/{id}", "/node/{name}", "/history", "/history/{decision}", "/incidents", "/incidents/{id}",
+	"/configuration", "/configuration/add"}
+
 // Handler answers requests.
 func (s *Server) Handler() http.Handler {
 	files, err := fs.Sub(page, "page")
@@ -217,10 +234,20 @@ func (s *Server) Handler() http.Handler {
 		defer s.views.join()()
 		static.ServeHTTP(w, r)
 	})
+	for _, path := range pagePaths {
+		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
+			defer s.views.join()()
+			http.ServeFileFS(w, r, files, "index.html")
+		})
+	}
+	mux.HandleFunc("GET /api/incident/export", s.exportIncident)
 	mux.HandleFunc("GET /api/events", s.views.stream)
 	for path, f := range map[string]func(*http.Request) (any, error){
 		"GET /api/view": s.views.now, "GET /api/why": s.why, "GET /api/history": s.history, "GET /api/then": s.then, "GET /api/definition": s.definition,
 		"POST /api/plan": s.plan, "POST /api/do": s.do, "POST /api/definition/plan": s.planDefinition, "POST /api/definition/apply": s.applyDefinition,
+		"GET /api/details": s.details, "GET /api/service": s.service, "GET /api/links": s.networkLinks, "GET /api/upkeep": s.upkeep,
+		"GET /api/incidents": s.incidents, "GET /api/incident": s.incident,
+		"GET /api/catalog": s.catalog, "GET /api/agent": s.agent, "POST /api/definition/add": s.addService,
 	} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) { answer(w, r, f) })
 	}
@@ -233,8 +260,10 @@ func (s *Server) Handler() http.Handler {
 		switch {
 		case !s.hostAllowed(r.Host):
 			http.Error(w, "this host name is not this server's", http.StatusMisdirectedRequest)
-		case r.URL.Path == "/metrics" && s.cfg.Metrics:
+		case r.URL.Path == "/metrics" && (s.cfg.Metrics || s.cfg.MetricsOnly):
 			s.metrics(w, r)
+		case s.cfg.MetricsOnly:
+			http.Error(w, "only /metrics is served here", http.StatusNotFound)
 		case r.URL.Path == "/login":
 			id := s.take(r.URL.Query().Get("link"))
 			if id == "" {
@@ -244,7 +273,7 @@ func (s *Server) Handler() http.Handler {
 			http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: id, Path: "/", HttpOnly: true, Secure: s.secure, SameSite: http.SameSiteStrictMode, MaxAge: int(sessionTime.Seconds())})
 			// Not a redirect: a browser that came from elsewhere would not send a strict cookie along.
 			h.Set("Content-Type", "text/html; charset=utf-8")
-			io.WriteString(w, "<!doctype html><meta http-equiv=refresh content=\"0;url=/\"><link rel=icon href=data:,><title>Quorate</title><a href=\"/\">Go on</a>")
+			io.WriteString(w, "<!doctype html><meta http-equiv=refresh content=\"0;url=/\"><link rel=icon href=data:,><title>Quorate</title><a href=\"/\">Continue</a>")
 		case !s.known(r):
 			http.Error(w, "Open the link that \"crm web\" printed.", http.StatusUnauthorized)
 		case r.Method != http.MethodGet && (r.Header.Get("X-Quorate") != "1" || !sameOrigin(r)):

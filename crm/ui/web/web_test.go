@@ -1,8 +1,11 @@
 package web
 
 import (
+	"context"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -50,6 +53,9 @@ func TestHandler_Door(t *testing.T) {
 		{"no session, data", "GET", "/api/view", nil, http.StatusUnauthorized},
 		{"another cookie", "GET", "/", func(r *http.Request) { r.AddCookie(&http.Cookie{Name: "quorate", Value: "guess"}) }, http.StatusUnauthorized},
 		{"the page", "GET", "/", with(nil), http.StatusOK},
+		{"the URL of a view", "GET", "/service/web", with(nil), http.StatusOK},
+		{"the URL of no view", "GET", "/services", with(nil), http.StatusNotFound},
+		{"an export without a session", "GET", "/api/incident/export", nil, http.StatusUnauthorized},
 		{"its script", "GET", "/page.js", with(nil), http.StatusOK},
 		{"a name that somebody points here", "GET", "/", with(func(r *http.Request) { r.Host = "evil.example:7630" }), http.StatusMisdirectedRequest},
 		{"a form of another site", "POST", "/api/do", with(func(r *http.Request) { r.Header.Set("Origin", "http://evil.example") }), http.StatusForbidden},
@@ -78,6 +84,29 @@ func TestReadAction(t *testing.T) {
 		_, _, err := readAction(httptest.NewRequest("POST", "/", strings.NewReader(body)))
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: %v, want %q", body, err, want)
+		}
+	}
+}
+
+// The server of the metrics has no page and no login, and starts while the daemon is down.
+func TestRun_MetricsOnly(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	r, w := io.Pipe()
+	served := make(chan error, 1)
+	go func() {
+		served <- Run(ctx, Config{Daemon: Daemon{Client: client.New(filepath.Join(t.TempDir(), "none"))}, Listen: "127.0.0.1:0", MetricsOnly: true, Out: w})
+		_ = w.Close()
+	}()
+	defer func() { cancel(); <-served }()
+	origin := strings.TrimSuffix(printed(t, r), "/metrics")
+	for path, want := range map[string]int{"/metrics": http.StatusOK, "/": http.StatusNotFound, "/login": http.StatusNotFound, "/api/view": http.StatusNotFound} {
+		reply, err := http.Get(origin + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = reply.Body.Close()
+		if reply.StatusCode != want {
+			t.Errorf("GET %s = %d, want %d", path, reply.StatusCode, want)
 		}
 	}
 }
