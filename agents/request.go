@@ -19,6 +19,9 @@ const (
 	MaxTimeout = (1<<31 - 1) * time.Millisecond
 )
 
+// MetaManaged is the meta-attribute that is "true" for the recurring monitor of a systemd unit which the cluster manages.
+const MetaManaged = "is_managed"
+
 // Request asks for one run of an operation. Params may hold secret references (ref:KIND:NAME), which the
 // runner resolves; Meta holds meta-attributes by their names without CRM_meta_.
 type Request struct {

@@ -31,6 +31,9 @@ type SecretsConfig struct {
 	// Directories whose files ref:file:PATH may name; files and directories must belong to root (without root:
 	// or to this user), and nobody else may read or write the files.
 	Directories []string
+	// Imported is one more such directory, which another program keeps. The folders on the way to it may belong to that
+	// program's user, so no symbolic link is followed there; "" = none.
+	Imported string
 	// Environment names the variables of this process that ref:env:NAME may name; a trailing * stands for
 	// any rest.
 	Environment []string
@@ -67,7 +70,7 @@ type Secrets struct {
 
 // NewSecrets checks the configuration. Directories need not exist yet.
 func NewSecrets(cfg SecretsConfig) (*Secrets, error) {
-	for _, d := range append(slices.Clone(cfg.Directories), cfg.Credentials) {
+	for _, d := range append(slices.Clone(cfg.Directories), cfg.Credentials, cfg.Imported) {
 		if d != "" && (!filepath.IsAbs(d) || filepath.Clean(d) != d || d == "/") {
 			return nil, fmt.Errorf("directory of secrets %q: must be an absolute path in its shortest form, not /", d)
 		}
@@ -273,6 +276,9 @@ func (s *Secrets) file(path string) (string, error) {
 			return s.read(d, name)
 		}
 	}
+	if d := s.cfg.Imported; d != "" && strings.HasPrefix(path, d+"/") {
+		return s.readBelow("/", path[1:], strings.Count(d, "/")-1)
+	}
 	return "", fmt.Errorf("file %s does not lie in a directory of secrets (%s)", agents.CleanLine(path, agents.MaxReason), strings.Join(s.cfg.Directories, ", "))
 }
 
@@ -283,6 +289,11 @@ func (s *Secrets) read(dir, name string) (string, error) {
 	} else if err != nil {
 		return "", err
 	}
+	return s.readBelow(dir, name, 0)
+}
+
+// readBelow is read without a check of the directory, and of the first folders below it, as many as unchecked says.
+func (s *Secrets) readBelow(dir, name string, unchecked int) (string, error) {
 	fd, err := unix.Open(dir, unix.O_DIRECTORY|unix.O_RDONLY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", dir, err)
@@ -304,7 +315,7 @@ func (s *Secrets) read(dir, name string) (string, error) {
 			return "", fmt.Errorf("%s: %w", here, err)
 		}
 		fd = next
-		if i < len(elements)-1 {
+		if i >= unchecked && i < len(elements)-1 {
 			var st unix.Stat_t
 			if err := unix.Fstat(fd, &st); err != nil {
 				unix.Close(fd)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/agents"
 )
 
 // ownUnit is the unit of the daemon, as it is shipped.
@@ -39,8 +41,12 @@ func (a *Agent) takeOver(ctx context.Context, m manager, unit string, st unitSta
 	return a.writeDropIn(ctx, m, unit, stoppedByCluster(st))
 }
 
-// adopt writes the drop-in of a unit that was found active. Its restarts stay with systemd: the cluster may have been told only to watch it.
-func (a *Agent) adopt(ctx context.Context, m manager, unit string, st unitState) error {
+// adopt writes the drop-in of a unit that was found active. Its restarts stay with systemd until a recurring monitor
+// shows that the cluster would recover it: a probe is also made in maintenance, and the cluster may have been told only to watch.
+func (a *Agent) adopt(ctx context.Context, m manager, unit string, st unitState, req agents.Request) error {
+	if req.Meta[agents.MetaManaged] == "true" {
+		return a.takeOver(ctx, m, unit, st)
+	}
 	return a.writeDropIn(ctx, m, unit, stoppedByCluster(st))
 }
 

@@ -225,8 +225,8 @@ func (a *Agent) attempt(ctx context.Context, req agents.Request) (agents.Result,
 	switch req.Operation {
 	case agents.OpMonitor:
 		res, err := monitor(ctx, m, unit, st)
-		if err == nil && res.RC == agents.RCOK && req.Probe() {
-			if err := a.adopt(ctx, m, unit, st); err != nil {
+		if err == nil && res.RC == agents.RCOK {
+			if err := a.adopt(ctx, m, unit, st, req); err != nil {
 				res = done(agents.RCOK, err.Error()) // it runs all the same
 			}
 		}

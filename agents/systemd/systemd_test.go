@@ -181,6 +181,21 @@ func TestRun_Adopts(t *testing.T) {
 	}
 }
 
+// A unit that systemd restarts by itself could come up again after the cluster has moved it.
+func TestRun_MonitorEndsRestarts(t *testing.T) {
+	t.Parallel()
+	for managed, want := range map[string]bool{"": false, "true": true} {
+		a := class(t, &fake{states: []unitState{loaded("active")}})
+		req := request(agents.OpMonitor)
+		req.Interval, req.Meta = time.Second, map[string]string{agents.MetaManaged: managed}
+		a.Run(t.Context(), req, nil)
+		text, err := os.ReadFile(filepath.Join(a.cfg.DropIns, "web.service.d", dropInName))
+		if err != nil || strings.Contains(string(text), "Restart=no") != want {
+			t.Errorf("is-managed=%q: drop-in %q, %v; want Restart=no: %v", managed, text, err, want)
+		}
+	}
+}
+
 func TestDropIn_NoCycle(t *testing.T) {
 	t.Parallel()
 	if text := stoppedByCluster(unitState{After: []string{ownUnit}}); strings.Contains(text, "Before=") {

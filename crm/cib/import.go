@@ -7,9 +7,14 @@ import (
 
 // Where Pacemaker's cibsecret keeps the values of parameters that it hides, and what stands for one in a CIB.
 const (
-	hiddenMark   = "lrm://"
-	hiddenFolder = "/var/lib/pacemaker/lrm/secrets"
+	HiddenMark   = "lrm://"
+	HiddenFolder = "/var/lib/pacemaker/lrm/secrets"
 )
+
+// HiddenReference is the reference to the file in which cibsecret keeps a parameter of a resource.
+func HiddenReference(resource, parameter string) string {
+	return ReferencePrefix + "file:" + HiddenFolder + "/" + resource + "/" + parameter
+}
 
 // Import returns a document of Pacemaker as this cluster keeps it, with what was translated: structure as of
 // Upgrade, values that cibsecret hides as references to its files. Values that Pacemaker hands to the agent as they
@@ -26,8 +31,8 @@ func Import(doc *Document) (*Document, []Problem) {
 					switch {
 					case IsReference(p.Value):
 						problems = append(problems, Problem{Pos: p.Pos, Where: where, Text: fmt.Sprintf("the value of %s, %s, is a reference to a secret here", p.Name, p.Value)})
-					case p.Value == hiddenMark:
-						p.Value = ReferencePrefix + "file:" + hiddenFolder + "/" + r.ID + "/" + p.Name
+					case p.Value == HiddenMark:
+						p.Value = HiddenReference(r.ID, p.Name)
 						problems = append(problems, Problem{Pos: p.Pos, Where: where, Text: fmt.Sprintf("%s, hidden by cibsecret, becomes a reference to its file %s", p.Name, strings.TrimPrefix(p.Value, "ref:file:"))})
 					}
 				}

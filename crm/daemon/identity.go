@@ -114,10 +114,6 @@ func initCluster(ctx context.Context, p Paths, r api.InitRequest, own opener, no
 	if err != nil {
 		return err
 	}
-	certs, err := ca.Issue(keyring.Issue{Node: 1, Key: &key.PublicKey, Now: now}, rand.Reader)
-	if err != nil {
-		return err
-	}
 	spki, err := x509.MarshalPKIXPublicKey(&key.PublicKey)
 	if err != nil {
 		return err
@@ -134,6 +130,11 @@ func initCluster(ctx context.Context, p Paths, r api.InitRequest, own opener, no
 	if out.Err != nil {
 		return &server.StateError{Message: out.Err.Error()}
 	}
+	self := membership.NodeID(state.Members[0].NodeID)
+	certs, err := ca.Issue(keyring.Issue{Node: self, Key: &key.PublicKey, Now: now}, rand.Reader)
+	if err != nil {
+		return err
+	}
 	if len(secrets) > 0 { // nobody else has applied anything yet
 		state.Members[0].Seal, state.Secrets = own.key, secrets
 	}
@@ -146,13 +147,13 @@ func initCluster(ctx context.Context, p Paths, r api.InitRequest, own opener, no
 		return err
 	}
 	defer folder.Close()
-	if err := folder.SaveNode(&keyring.Node{Cluster: id, ID: 1, Key: key, Certificates: certs, CAs: [][]byte{ca.Certificate()}}); err != nil {
+	if err := folder.SaveNode(&keyring.Node{Cluster: id, ID: self, Key: key, Certificates: certs, CAs: [][]byte{ca.Certificate()}}); err != nil {
 		return err
 	}
 	if err := folder.SaveCA(ca); err != nil {
 		return err
 	}
-	log, err := raftlog.Create(p.logDir(), raftlog.Identity{ClusterID: string(id), NodeID: 1, RaftID: 1}, replica.Founding(1, snapshot), raftlog.Options{})
+	log, err := raftlog.Create(p.logDir(), raftlog.Identity{ClusterID: string(id), NodeID: self, RaftID: 1}, replica.Founding(1, snapshot), raftlog.Options{})
 	if err != nil {
 		return err
 	}
@@ -236,7 +237,7 @@ func joinCluster(ctx context.Context, p Paths, r api.JoinRequest) error {
 		return err
 	}
 	// Before the token is used up.
-	if err := checkPorts(links, token.Addresses[0].Port(), 0); err != nil {
+	if err := checkPorts(links, token.Addresses[0].Port(), token.Datagram); err != nil {
 		return err
 	}
 	if err := checkClock(time.Now()); err != nil {
@@ -516,7 +517,7 @@ func (d *instance) issueToken(ctx context.Context, r api.TokenRequest, actor str
 		return api.TokenReply{}, err
 	}
 	token, rec, err := keyring.NewToken(keyring.TokenRequest{Cluster: transport.ClusterID(s.ClusterID), Pin: keyring.PinOf(certs[0].RawSubjectPublicKeyInfo),
-		Node: membership.NodeName(r.Node), Addresses: addresses, Now: time.Now(), Life: time.Duration(r.Lifetime) * time.Second}, rand.Reader)
+		Node: membership.NodeName(r.Node), Addresses: addresses, Datagram: tokenPort(s), Now: time.Now(), Life: time.Duration(r.Lifetime) * time.Second}, rand.Reader)
 	if err != nil {
 		return api.TokenReply{}, &server.StateError{Message: err.Error()}
 	}
@@ -534,6 +535,15 @@ func (d *instance) issueToken(ctx context.Context, r api.TokenRequest, actor str
 		return api.TokenReply{}, err
 	}
 	return api.TokenReply{Token: text, ID: hex.EncodeToString(rec.ID[:]), Expires: rec.Expires}, nil
+}
+
+// tokenPort is the datagram port that a join token names, or 0. Builds below Level4 cannot read such a token, and
+// cannot join a cluster at that level either.
+func tokenPort(s *command.State) uint16 {
+	if port := datagramPort(s); port != transport.DatagramPort && s.Feature >= command.Level4 {
+		return port
+	}
+	return 0
 }
 
 func streamPort(s *command.State) uint16 {

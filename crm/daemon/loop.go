@@ -380,7 +380,7 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		for _, r := range out.ByHand {
 			l.byHand(r)
 		}
-		if len(out.Alerts) > 0 && l.onAlerts != nil {
+		if len(out.Alerts) > 0 && l.onAlerts != nil && !l.n.State().Held() {
 			l.onAlerts(&l.n.State().Document.Config, out.Alerts)
 		}
 		for _, d := range out.Decisions {

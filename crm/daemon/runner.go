@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/audit/integrity"
 	"github.com/quorate/quorate/crm/base/version"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/fencing/device"
 	"github.com/quorate/quorate/fencing/watchdog"
 )
@@ -404,7 +405,7 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	}
 	// This very program, also when its file was replaced by another release.
 	fetcher := &runner.Fetcher{Path: "/proc/self/exe", Args: []string{"fetch"}, User: user, Sources: cfg.sources()}
-	secrets, err := runner.NewSecrets(runner.SecretsConfig{Directories: []string{filepath.Join(p.Etc, "secrets")},
+	secrets, err := runner.NewSecrets(runner.SecretsConfig{Directories: []string{filepath.Join(p.Etc, "secrets")}, Imported: cib.HiddenFolder,
 		Credentials: os.Getenv("CREDENTIALS_DIRECTORY"), Environment: []string{"QUORATE_SECRET_*"},
 		Exec: cfg.SecretHelpers, Host: agents.Host{Home: host.Home, Variables: host.Variables}, Launcher: launcher, Fetcher: fetcher, Key: sealKey})
 	if err != nil {

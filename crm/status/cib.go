@@ -25,8 +25,7 @@ func CIB(s *command.State, leader string) *cib.Document {
 	doc := command.PolicyDocument(s, leader)
 	Describe(doc, s)
 	h := &doc.Head
-	// A cluster that was just made has revision 0; Pacemaker's first epoch is 1.
-	h.Epoch, h.NumUpdates = int64(s.Revision)+1, int64(max(s.StatusRevision, s.Revision)-s.Revision)
+	h.Epoch, h.NumUpdates = Epoch(s), int64(max(s.StatusRevision, s.Revision)-s.Revision)
 	h.ValidateWith, h.FeatureSet = cmp.Or(h.ValidateWith, PacemakerSchema), PacemakerFeatureSet
 
 	AddOwnProperties(&doc.Config, s)
@@ -37,6 +36,9 @@ func CIB(s *command.State, leader string) *cib.Document {
 	}
 	return doc
 }
+
+// Epoch is the version of the configuration in a CIB. A cluster that was just made has revision 0; Pacemaker's first epoch is 1.
+func Epoch(s *command.State) int64 { return int64(s.Revision) + 1 }
 
 // AddOwnProperties gives a configuration a copy of its properties with those that the cluster sets by itself.
 func AddOwnProperties(c *cib.Configuration, s *command.State) {

@@ -26,6 +26,7 @@
 //	CA pin         16  first 16 bytes of the SHA-256 of the CA's public key (SubjectPublicKeyInfo)
 //	count           1  number of addresses, 1 to 3
 //	addresses           each: 4 or 6, then 4 or 16 bytes of address, then 2 bytes of port, big endian
+//	datagram port   3  only if it is not the usual one: 17, then 2 bytes of port, big endian
 //	checksum        4  first 4 bytes of the SHA-256 of "quorate token" and all of the above
 //
 // The stored form, [TokenRecord], does not allow to join: it holds the hash of a key that is made from the secret, in the

@@ -47,6 +47,8 @@ const (
 	MaxTokenLife = 24 * time.Hour
 	// MaxTokenAddresses is the largest number of member addresses in a token.
 	MaxTokenAddresses = 3
+	// datagramTag stands before the datagram port in a token. It is the protocol number of UDP.
+	datagramTag = 17
 
 	secretSize = 16
 	pinSize    = 16
@@ -67,6 +69,8 @@ type Token struct {
 	Secret    Secret // 16 bytes
 	Pin       Pin
 	Addresses []netip.AddrPort // 1 to 3 members, for the stream port
+	// Datagram is the cluster's datagram port, which the joiner tries before it uses the token up; 0 = the usual one.
+	Datagram uint16
 }
 
 // TokenRecord is a join token as the cluster stores it. It can't be used to join.
@@ -89,6 +93,7 @@ type TokenRequest struct {
 	Pin       Pin
 	Node      membership.NodeName
 	Addresses []netip.AddrPort
+	Datagram  uint16
 	Now       time.Time
 	// Life is at most MaxTokenLife; 0 means TokenLife.
 	Life time.Duration
@@ -110,7 +115,7 @@ func NewToken(in TokenRequest, random io.Reader) (Token, TokenRecord, error) {
 			return fail(err)
 		}
 	}
-	tok := Token{Cluster: in.Cluster, Pin: in.Pin, Secret: make(Secret, secretSize)}
+	tok := Token{Cluster: in.Cluster, Pin: in.Pin, Datagram: in.Datagram, Secret: make(Secret, secretSize)}
 	for _, a := range in.Addresses {
 		tok.Addresses = append(tok.Addresses, netip.AddrPortFrom(a.Addr().Unmap(), a.Port()))
 	}
@@ -161,6 +166,9 @@ func (t Token) encode() ([]byte, error) {
 		raw = append(raw, a.Addr().AsSlice()...)
 		raw = binary.BigEndian.AppendUint16(raw, a.Port())
 	}
+	if t.Datagram != 0 {
+		raw = binary.BigEndian.AppendUint16(append(raw, datagramTag), t.Datagram)
+	}
 	return raw, nil
 }
 
@@ -210,6 +218,9 @@ func ParseToken(text string) (Token, error) {
 		}
 		t.Addresses = append(t.Addresses, a)
 		raw = raw[1+n+2:]
+	}
+	if len(raw) == 3 && raw[0] == datagramTag && raw[1]|raw[2] != 0 {
+		t.Datagram, raw = binary.BigEndian.Uint16(raw[1:]), nil
 	}
 	if len(raw) != 0 {
 		return bad("%d bytes too many", len(raw))

@@ -52,6 +52,7 @@ func TestToken_RoundTrip(t *testing.T) {
 			addrs = append(addrs, netip.AddrPortFrom(a, rapid.Uint16Range(1, 65535).Draw(t, "port")))
 		}
 		in := TokenRequest{
+			Datagram:  rapid.Uint16().Draw(t, "datagram port"),
 			Cluster:   transport.ClusterIDFromBytes([16]byte(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "cluster"))),
 			Pin:       Pin(rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "pin")),
 			Node:      "n",
@@ -69,6 +70,9 @@ func TestToken_RoundTrip(t *testing.T) {
 			back, err := ParseToken(pasted)
 			if err != nil {
 				t.Fatalf("ParseToken(%q) = %v", pasted, err)
+			}
+			if back.Datagram != in.Datagram {
+				t.Fatalf("ParseToken() has the datagram port %d, want %d", back.Datagram, in.Datagram)
 			}
 			if again, err := back.Text(); err != nil || again != text {
 				t.Fatalf("Text() after ParseToken() = %q, %v, want %q", again, err, text)

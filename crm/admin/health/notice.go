@@ -409,7 +409,9 @@ func (o *Outlook) settings() (out []notice) {
 	look := func(what, does, do string) {
 		out = append(out, notice{Level: levelLook, What: what, Does: does, Do: do})
 	}
-	if o.Cluster.Options.Maintenance {
+	if o.State != nil && o.State.Held() {
+		look("The cluster is held for a move from or to Pacemaker", "Quorate starts, stops and watches no service.", "To see who does: crm migrate status")
+	} else if o.Cluster.Options.Maintenance {
 		look("The cluster is in maintenance mode", "It starts, stops and watches no service.", "When the work is done: crm maintenance off")
 	}
 	if o.Cluster.Options.StopAll {

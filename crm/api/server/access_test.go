@@ -217,6 +217,7 @@ func TestAccess_EachEntry(t *testing.T) {
 		command.KindConfirmStopped: {"fencer admin", command.Entry{ConfirmStopped: &command.ConfirmStopped{Resource: "web", Node: "n1"}}},
 		command.KindTickets:        {"admin", command.Entry{Tickets: []cib.TicketState{{ID: "t"}}}},
 		command.KindMemberRename:   {"admin", command.Entry{MemberRename: &command.MemberRename{Name: "n1", To: "n9"}}},
+		command.KindTakeover:       {"admin", command.Entry{Takeover: &command.TakeoverStep{Phase: command.PhaseRehearsing}}},
 		command.KindAdminEpoch:     {"admin", command.Entry{AdminEpoch: 1}},
 		command.KindFeature:        {"admin", command.Entry{Feature: 9}},
 		command.KindSecretSet:      {"admin", command.Entry{SecretSet: &command.Secret{Name: "s"}}},

@@ -2,6 +2,7 @@
 package due
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,12 +13,14 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
+func byJoining(a, b command.Member) int { return cmp.Compare(a.Joined, b.Joined) }
+
 // Of lists the revisions that clients have made through a node, the fencings that it has carried out by a device, and
 // the confirmations that a node is down. What has ended before since is left out.
 func Of(s *command.State, node string, since time.Time) (list []audit.Due) {
 	for i, c := range s.Changes {
 		byClient := strings.HasPrefix(c.Actor, "uid:") || strings.HasPrefix(c.Actor, "certificate:")
-		bootstrap := i == 0 && len(s.Members) > 0 && c.Index == s.Members[0].Joined
+		bootstrap := i == 0 && len(s.Members) > 0 && c.Index == slices.MinFunc(s.Members, byJoining).Joined
 		if c.Origin == node && byClient && !bootstrap {
 			list = append(list, audit.Due{What: fmt.Sprintf("revision %d by %s", c.Index, c.Who()), Index: c.Index, Time: time.UnixMilli(c.Time), Actor: c.Actor,
 				Own: slices.Equal(c.Objects, []string{cib.ObjectKey(cib.KindNode, node)})})

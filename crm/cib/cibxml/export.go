@@ -33,8 +33,9 @@ var oldNames = map[string]string{
 // Export returns doc as the named release of Pacemaker takes it, and what was translated or left out; write it
 // with Options.Plain. Options get the names that the release knows; what its schema demands and the model can
 // do without (ids of nodes and sets, intervals) is filled in; settings of links and timings, witnesses,
-// comments and unknown elements are left out. References to secrets stay as they are, with a warning, since
-// Pacemaker does not resolve them. An unknown release is an error. doc is not changed.
+// comments and unknown elements are left out. References to the files of cibsecret become its mark again. Other
+// references to secrets stay as they are, with a warning, since Pacemaker does not resolve them. Of the status only
+// the tickets are kept. An unknown release is an error. doc is not changed.
 func Export(doc *cib.Document, release Release) (*cib.Document, []cib.Problem, error) {
 	var newest cib.Schema
 	switch release {
@@ -64,7 +65,7 @@ func Export(doc *cib.Document, release Release) (*cib.Document, []cib.Problem, e
 	for _, u := range x.c.Extra {
 		x.note(u.Pos, u.Parent, "an unknown element is left out")
 	}
-	x.c.Extra, out.Status.Extra = nil, nil
+	x.c.Extra, out.Status = nil, cib.Status{Tickets: out.Status.Tickets}
 	if x.c.Cluster.Links != nil || x.c.Cluster.Timing != (cib.TimingSettings{}) || x.c.Cluster.Ports != (cib.PortSettings{}) {
 		x.note(cib.Pos{}, "cluster", "links, timings and ports are left out; they belong into corosync.conf")
 	}
@@ -194,8 +195,10 @@ func (x *exporter) resources() {
 		x.ids(r.ID+"-meta_attributes", r.Meta)
 		x.ids(r.ID+"-utilization", r.Utilization)
 		for _, s := range r.Params {
-			for _, p := range s.Pairs {
-				if cib.IsReference(p.Value) {
+			for j, p := range s.Pairs {
+				if p.Value == cib.HiddenReference(r.ID, p.Name) {
+					s.Pairs[j].Value = cib.HiddenMark
+				} else if cib.IsReference(p.Value) {
 					x.note(p.Pos, "resource "+r.ID, "the value of %s is a reference to a secret, which Pacemaker does not resolve; put the value in by hand", p.Name)
 				}
 			}

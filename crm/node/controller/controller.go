@@ -114,6 +114,7 @@ type Leader struct {
 	limitsOf     uint64
 	deferrals    int
 	unfenced     map[string]bool // names the resources that do not require fencing, by the present decision
+	units        map[string]bool // see managedUnits
 	alarmed      string          // is the last refusal of a start for which an alarm was raised
 
 	asked     *Question     // without an answer; nil = none
@@ -601,7 +602,7 @@ func (l *Leader) replace(q *Question, a *Answer, number uint64, finished []comma
 	}
 	l.transition = number
 	l.graph, l.progress, l.reasons = a.Decision.Graph, a.progress, a.reasons
-	l.unfenced = a.unfenced
+	l.unfenced, l.units = a.unfenced, a.units
 	l.due = a.due
 	l.inFlight, l.fresh, l.relations = map[command.ActionID]int{}, true, relations{}
 	l.recheckAt = time.Time{}

@@ -20,6 +20,7 @@ const (
 	WaitsForCalm      = "pause"         // it failed several times in a row, and is tried again later
 	WaitsForMembers   = "members"       // for members that were not seen yet: in a new cluster, or since the leader was started
 	WaitsForClaim     = "claim"         // the resource may still be active, or promoted, on another node
+	WaitsForTakeover  = "takeover"      // the cluster is held for a move from or to Pacemaker
 )
 
 // Deferral is something that the cluster wants and does not begin yet.

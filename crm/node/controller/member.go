@@ -320,6 +320,9 @@ func (m *Member) Fence(target string, wall time.Time) (*Question, error) {
 	if m.state == nil || m.state.Member(target) == nil {
 		return nil, fmt.Errorf("%s is no member", target)
 	}
+	if m.state.Held() {
+		return nil, command.ErrHeld
+	}
 	s := m.withOutbox()
 	e := command.Entry{Kind: command.KindNodes, Time: wall.UnixMilli(),
 		Nodes: &command.Nodes{Facts: []command.NodeFact{{Name: target, Change: command.NodeLost, Incarnation: s.Member(target).Incarnation}}}}

@@ -32,6 +32,7 @@ type Answer struct {
 	progress *transition.Progress
 	reasons  map[int]string  // of actions, by number
 	unfenced map[string]bool // see unfencedResources
+	units    map[string]bool // see managedUnits
 	due      []dueNotification
 }
 
@@ -63,6 +64,7 @@ func (q *Question) answer(a *Answer, decide func(policy.Input) (*policy.Decision
 	a.Decision.Graph = unfence(q.State, a.Decision.Graph)
 	a.progress = transition.NewProgress(a.Decision.Graph)
 	a.unfenced = unfencedResources(a.Decision.Cluster)
+	a.units = managedUnits(a.Decision.Cluster)
 	a.due = dueNotifications(q.State, a.Decision)
 	a.reasons = map[int]string{}
 	for _, x := range a.Decision.Cluster.Actions {

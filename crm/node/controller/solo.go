@@ -123,7 +123,7 @@ func (m *Member) fireSolo(a *transition.Action, wall time.Time) transition.Outco
 		return transition.Deferred
 	case a.Kind == transition.PseudoEvent, a.Fencing():
 		return transition.Done
-	case a.Kind != transition.ResourceOp:
+	case a.Kind != transition.ResourceOp, withheld(m.state, a):
 		return transition.Deferred
 	case a.Task == "notify":
 		return m.notifySolo(a, wall)

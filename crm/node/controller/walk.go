@@ -144,6 +144,9 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		if a.Task == "delete" {
 			return w.internal(a)
 		}
+		if withheld(l.state, a) {
+			return w.deferAction(a, WaitsForTakeover, "the cluster is held for a move from or to Pacemaker", "that has ended (crm migrate status)")
+		}
 		if to := carrier(a); !a.Fencing() && l.window.room(to) <= w.handing[to] {
 			if m := l.state.Member(to); m != nil && m.Online {
 				return l.window.hold(to)
@@ -389,6 +392,11 @@ func buildsUp(a *transition.Action) bool {
 	return recurring(a)
 }
 
+// withheld reports whether the hold of a takeover forbids an action.
+func withheld(s *command.State, a *transition.Action) bool {
+	return s.Held() && s.Withholds(a.Task, number(a, "CRM_meta_interval"))
+}
+
 func recurring(a *transition.Action) bool {
 	return a.Task == "monitor" && number(a, "CRM_meta_interval") > 0
 }
@@ -421,6 +429,9 @@ func (l *Leader) pending(a *transition.Action) (p command.Pending, why string) {
 		}
 	} else if a.Router != "" {
 		p.Node, p.RunsOn = a.Router, a.Node
+	}
+	if recurring(a) && l.units[familyName(p.Resource)] {
+		p.Attributes[managedMeta] = "true"
 	}
 	p.Reason = l.reasons[a.Number]
 	m := l.state.Member(p.Node)

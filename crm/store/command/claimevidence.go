@@ -279,7 +279,7 @@ func (s *State) leavesRemovedAlone(st *cib.NodeState) bool {
 	}
 	managed, _ := cib.Value(s.Document.Config.ResourceDefaults, "is-managed")
 	return cib.IsTrue(maintenance) || managed != "" && !cib.IsTrue(managed) ||
-		cib.IsTrue(cib.EffectiveProperty(s.Document, "maintenance-mode")) ||
+		s.Held() || cib.IsTrue(cib.EffectiveProperty(s.Document, "maintenance-mode")) ||
 		!cib.IsTrue(cib.EffectiveProperty(s.Document, "stop-removed-resources"))
 }
 

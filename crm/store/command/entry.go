@@ -48,6 +48,8 @@ const (
 	KindConfirmStopped Kind = 81 // an administrator confirms that a resource does not run on a node
 	KindRecovery       Kind = 82 // a node has made itself the only voter
 	KindDivergence     Kind = 83 // a member has another history
+
+	KindTakeover Kind = 190 // a step of a move from or to Pacemaker
 )
 
 // Entry is one log entry. Exactly the body of its kind is set.
@@ -97,6 +99,8 @@ type Entry struct {
 	TicketUpdate *TicketUpdate     `cbor:"111,keyasint,omitempty" level:"4"` // goes with Tickets
 
 	ConfirmStopped *ConfirmStopped `cbor:"70,keyasint,omitempty" level:"4"`
+
+	Takeover *TakeoverStep `cbor:"190,keyasint,omitempty" level:"4"`
 }
 
 // Bootstrap makes the cluster: its identity, its CA and its first member.
@@ -108,7 +112,7 @@ type Bootstrap struct {
 	Config    *cib.Document `cbor:"5,keyasint,omitempty"` // initial configuration; nil = empty
 }
 
-// MemberAdd adds a node. Node id and raft id are given by Apply, in log order.
+// MemberAdd adds a node. Apply gives it its node id and raft id.
 type MemberAdd struct {
 	Name    string         `cbor:"1,keyasint"`
 	Key     []byte         `cbor:"2,keyasint"`

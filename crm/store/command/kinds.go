@@ -248,6 +248,13 @@ var Kinds = []KindInfo{
 		audit: func(e *Entry, data map[string]any) {
 			data["raft"], data["diverged"] = e.Divergence.RaftID, e.Divergence.Diverged
 		}},
+	{Kind: KindTakeover, Level: Level4, Name: "takeover", Verb: acl.MemberRemove, Overtakes: true,
+		needs: func(*State, *Entry) []acl.Need { return []acl.Need{{Verb: acl.MemberRemove}, {Verb: acl.ConfigWrite}} },
+		body:  func(e *Entry) bool { return e.Takeover != nil },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.takeoverStep(e.Takeover, e.Time, out) },
+		audit: func(e *Entry, data map[string]any) {
+			data["phase"], data["probe"] = string(e.Takeover.Phase), e.Takeover.Probe
+		}},
 }
 
 var kindIndex = func() (index [256]uint8) {

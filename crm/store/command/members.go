@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -27,13 +26,7 @@ func (n *State) bootstrap(b *Bootstrap, out *Outcome) error {
 		if p := cib.FirstError(&d, n.shippedRoles()...); p != nil {
 			return fmt.Errorf("initial configuration: %s", p)
 		}
-		// Members are numbered as they join. Until then nodes have ids that no member gets.
-		d.Config.Nodes = slices.Clone(d.Config.Nodes)
-		for i := range d.Config.Nodes {
-			if c := &d.Config.Nodes[i]; FullNode(c) {
-				c.ID = "node-" + c.Name
-			}
-		}
+		d.Config.Nodes = n.reserveNodeIDs(d.Config.Nodes)
 		n.Document = &d
 	}
 	out.ConfigChanged = true
@@ -111,18 +104,19 @@ func (n *State) addMember(a *MemberAdd, out *Outcome) error {
 	if err := n.makeRoom(); err != nil {
 		return err
 	}
-	if n.NextNodeID == 0 || n.NextNodeID == 1<<16-1 {
-		return fmt.Errorf("no node id is left")
+	nodeID, err := n.takeNodeID(a.Name)
+	if err != nil {
+		return err
 	}
-	n.Members = append(slices.Clone(n.Members), Member{
-		Name: a.Name, NodeID: n.NextNodeID, RaftID: n.NextRaftID, Key: a.Key, Feature: a.Feature, Joined: n.Index,
+	place, _ := slices.BinarySearchFunc(n.Members, nodeID, func(m Member, id uint16) int { return cmp.Compare(m.NodeID, id) })
+	n.Members = slices.Insert(slices.Clone(n.Members), place, Member{
+		Name: a.Name, NodeID: nodeID, RaftID: n.NextRaftID, Key: a.Key, Feature: a.Feature, Joined: n.Index,
 	})
 	if _, known := n.AuditHeads[a.Name]; known && n.Feature >= Level2 { // of who had the name before, whose log it need not have
 		n.AuditHeads = maps.Clone(n.AuditHeads)
 		delete(n.AuditHeads, a.Name)
 	}
-	id := strconv.Itoa(int(n.NextNodeID))
-	n.NextNodeID++
+	id := NodeStateID(nodeID)
 	n.NextRaftID++
 
 	// The configuration names every member, with its addresses.
@@ -143,7 +137,7 @@ func (n *State) addMember(a *MemberAdd, out *Outcome) error {
 	n.numberLinks()
 	// It has never run anything, so until it comes it is down and not in an unknown state: nobody fences it.
 	ed := cib.NewEditor(n.Document)
-	st := ed.State(ed.Node(a.Name, NodeStateID(n.Members[len(n.Members)-1].NodeID)))
+	st := ed.State(ed.Node(a.Name, id))
 	st.InCCM, st.CRMD, st.Join, st.Expected = "0", "0", "down", "down"
 	n.Document = ed.Document()
 	n.touch(cib.ObjectKey("node", a.Name))

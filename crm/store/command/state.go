@@ -100,6 +100,11 @@ type State struct {
 	// Untried are the definitions that have not started anywhere yet, and Removed those that are gone. Both are sorted by resource.
 	Untried []Untried `cbor:"101,keyasint,omitempty" level:"4"`
 	Removed []Removed `cbor:"102,keyasint,omitempty" level:"4"`
+
+	// ReservedIDs are the node ids that the first configuration gives to nodes which have not joined yet, by name.
+	ReservedIDs map[string]uint16 `cbor:"190,keyasint,omitempty" level:"4"`
+	// Takeover is nil unless the cluster was made by "crm migrate".
+	Takeover *Takeover `cbor:"191,keyasint,omitempty" level:"4"`
 }
 
 // Member is a full node of the cluster.

@@ -192,6 +192,9 @@ func (n *State) dispatch(d *Dispatch, timeMS int64, out *Outcome) error {
 		if a.ID.Term != d.Term || a.ID.Transition != d.Transition {
 			return fmt.Errorf("%s: the action is of another transition", a.Key)
 		}
+		if n.Withholds(a.Task, a.IntervalMS) {
+			return fmt.Errorf("%s: %w", a.Key, ErrHeld)
+		}
 		if known.has(a) {
 			return fmt.Errorf("%s on %s is pending already", a.Key, a.Node)
 		}

@@ -53,6 +53,9 @@ func PolicyDocument(s *State, leader string) *cib.Document {
 		d.Config.Properties = append(sets, cib.AttributeSet{ID: "watchdog", Pairs: []cib.NVPair{{ID: "have-watchdog", Name: "have-watchdog", Value: "true"}}})
 	}
 	provideUnfencing(&d)
+	if s.Held() {
+		d.Config.Properties = inMaintenance(d.Config.Properties)
+	}
 	d.Head.HaveQuorum = "0"
 	d.Head.DCUUID = ""
 	if leader != "" {
@@ -189,7 +192,7 @@ func (s *State) Excerpt(resource, node string) *State {
 func (s *State) Status() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: slices.Clone(s.Members),
 		Revision: s.Revision, Transition: s.Transition, StatusRevision: s.StatusRevision, Links: s.Links, Document: StatusDocument(s.Document),
-		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried}
+		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover}
 	for i := range out.Members {
 		out.Members[i].Key, out.Members[i].Seal = nil, nil
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/cib/cibtoml"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/verify"
 )
 
@@ -153,8 +154,11 @@ func (s *Shell) cmdExport(c *call) error {
 				s.warn("%s", plan.Placed("", p))
 			}
 			doc = out
+			if snap.State != nil {
+				doc.Head.Epoch, doc.Head.NumUpdates = status.Epoch(snap.State), 0
+			}
 		}
-		text = string(cibxml.Write(doc, cibxml.Options{NoStatus: true, Plain: true}))
+		text = string(cibxml.Write(doc, cibxml.Options{NoStatus: release == "", Plain: true}))
 	case "crm":
 		text = cibcrm.Print(&snap.Doc.Config, cibcrm.PrintOptions{})
 	default:

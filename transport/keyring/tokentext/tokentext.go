@@ -21,7 +21,7 @@ var (
 const (
 	// Prefix begins each token; the digit is the version of the form.
 	Prefix = "QRT1-"
-	// maxText bounds a text before it is looked at. A token has at most 185 characters; the rest is room for line breaks and
+	// maxText bounds a text before it is looked at. A token has at most 190 characters; the rest is room for line breaks and
 	// blanks from pasting.
 	maxText      = 512
 	checksumSize = 4
