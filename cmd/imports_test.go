@@ -55,7 +55,7 @@ func in(path string, set ...string) bool {
 
 // pure packages decide: the same input gives the same output, so they have no way to the world.
 var pure = []string{"membership", "membership/", "crm/rule", "crm/rule/", "crm/cib", "crm/cib/", "crm/policy", "crm/policy/", "crm/transition", "crm/simulate", "crm/status",
-	"crm/verify", "crm/store/rename", "crm/acl", "crm/store/command", "crm/store/replica", "crm/node/controller", "crm/node/attribute", "crm/node/alert", "crm/audit/anomaly", "crm/node", "fencing", "agents", "agents/executor", "transport"}
+	"crm/admin/migrate/steps", "crm/admin/migrate/corosync", "crm/verify", "crm/store/rename", "crm/acl", "crm/store/command", "crm/store/replica", "crm/node/controller", "crm/node/attribute", "crm/node/alert", "crm/audit/anomaly", "crm/node", "fencing", "agents", "agents/executor", "transport"}
 
 // rules say what a package must not import itself, and why.
 var rules = []struct {
@@ -67,8 +67,8 @@ var rules = []struct {
 	{pure, nil, []string{"net", "net/http", "os", "os/exec", "os/signal", "sync/atomic", "crypto/rand", "math/rand", "github.com/hashicorp/go-hclog", "log", "log/slog"},
 		"a pure package has no clock, I/O, lock, logger or chance of its own"},
 	{pure, []string{"crm/policy/generate"}, []string{"math/rand/v2"}, "a pure package has no chance of its own; the generator of documents takes a seed"},
-	{[]string{"crm/", "membership", "membership/", "fencing", "fencing/", "agents", "agents/", "transport", "transport/", "cmd/"}, []string{"agents/subprocess", "crm/lab", "crm/ui/shell", "crm/admin/backup", "crm/admin/installed"}, []string{"os/exec"},
-		"programs are started by agents/subprocess, the lab, backups (what stores and fetches them), crm/admin/installed, and the shell (editor, pager, dot, and agents that are tried without the cluster)"},
+	{[]string{"crm/", "membership", "membership/", "fencing", "fencing/", "agents", "agents/", "transport", "transport/", "cmd/"}, []string{"agents/subprocess", "crm/lab", "crm/ui/shell", "crm/admin/backup", "crm/admin/installed", "crm/admin/migrate"}, []string{"os/exec"},
+		"programs are started by agents/subprocess, the lab, backups (what stores and fetches them), crm/admin/installed, crm/admin/migrate (systemctl, ssh and the tools of Pacemaker), and the shell (editor, pager, dot, and agents that are tried without the cluster)"},
 	{[]string{"crm/rule", "crm/rule/"}, nil, []string{module + "crm/cib", module + "crm/policy"}, "rules are below the document"},
 	{[]string{"crm/cib", "crm/cib/"}, nil, []string{module + "crm/policy", module + "crm/store/command", module + "membership"}, "the document knows nothing of those who use it"},
 	{[]string{"membership", "membership/"}, nil, []string{module + "crm/cib", module + "crm/store/command"}, "membership and the document do not know each other"},

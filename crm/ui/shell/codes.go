@@ -47,6 +47,10 @@ var errorCodes = []errorCode{
 	{"no-service-manager", "systemd is not there to start or stop the daemon with.", "", []string{"start quorated anew, then give the same command again", "run quorated under your service manager"}},
 	{"not-installed", "A part of the installation is missing beside this program.", "`crm version --verify` compares all files with what was installed.",
 		[]string{`an installation has it beside crm; "make build" makes it`, `"make install" and the packages write it`}},
+	{"not-movable", "Something keeps `crm migrate` from moving the cluster. Its manager is the one that it had.",
+		"`crm migrate inspect` lists all that blocks, each with its remedy. See docs/guides/moving-from-pacemaker.md.", nil},
+	{"move-unfinished", "A move from or to Pacemaker was called off, or has left something to do. It has stopped no service.",
+		"`crm migrate status` says who manages, and what to type next.", nil},
 	{"no-ssh", "The command has to run on another node, and ssh is missing here or cannot log in there without a question.", "", []string{`run "%s" on %s`}},
 
 	{"asks-first", "The command changes something that cannot simply be taken back, and asks first; here nobody can answer, as in a script.",

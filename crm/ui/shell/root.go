@@ -27,6 +27,7 @@ func root() *level {
 		{name: "template", help: "level: common set-ups with values to fill in", level: templateLevel},
 		{name: "script", help: "level: common set-ups in one command", level: scriptLevel},
 		{name: "assist", help: "level: make a template of resources, or loosely keep them together", level: assistLevel},
+		{name: "migrate", help: "level: move a running cluster from Pacemaker to Quorate, and back", level: migrateLevel},
 		{name: "corosync", help: "level: what stands in place of corosync", level: corosyncLevel},
 		{name: "verify", json: true, args: "[scores]", example: "crm verify", help: "check the configuration in use", run: (*Shell).cmdVerify},
 		lintRow(),

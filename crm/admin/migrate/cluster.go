@@ -1,0 +1,258 @@
+package migrate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/migrate/corosync"
+	"github.com/quorate/quorate/crm/admin/migrate/steps"
+	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/store/command"
+)
+
+// Cluster is the machines of corosync.conf, seen from one of them. It belongs to one goroutine.
+type Cluster struct {
+	conf    *corosync.Config
+	members []member
+	self    string
+	unlock  func()
+
+	nodes     map[string]node
+	unreached map[string]error
+	// links are the addresses of each node, as the last inspection has found them.
+	links map[string][]api.Link
+}
+
+// Connect reaches the nodes of the cluster that this machine belongs to. With lock it keeps other moves away until Close.
+func Connect(ctx context.Context, lock bool) (*Cluster, error) {
+	if os.Geteuid() != 0 {
+		return nil, admin.Failf("denied", "crm migrate is for root, unless it reads the files of a crm_report")
+	}
+	conf, err := readCorosync(corosyncFile)
+	if err != nil {
+		return nil, admin.Failf("not-movable", "%w", err)
+	}
+	disk, _ := readCIB(cibFile) // without it the names are those of corosync.conf
+	c := &Cluster{conf: conf, members: membersOf(conf, disk), unlock: func() {}, nodes: map[string]node{}, unreached: map[string]error{}}
+	if len(c.members) == 0 {
+		return nil, admin.Failf("not-movable", "%s has no nodelist: add one with the name, nodeid and ring0_addr of each node", corosyncFile)
+	}
+	at := slices.IndexFunc(c.members, func(m member) bool {
+		_, here := ownAddress(ctx, m.Links[0].Address, conf.IPVersion)
+		return here
+	})
+	if at < 0 {
+		return nil, admin.Failf("not-movable", "no node of %s has an address of this machine that others can reach", corosyncFile)
+	}
+	c.self = c.members[at].Name
+	if lock {
+		if c.unlock, err = takeLock(); err != nil {
+			return nil, admin.Failf("not-movable", "%w", err)
+		}
+	}
+	nodes, errs := each(c.names(), func(name string) (node, error) {
+		if name == c.self {
+			return thisNode{}, nil
+		}
+		return dial(name, lock)
+	})
+	for i, name := range c.names() {
+		if errs[i] == nil {
+			c.nodes[name] = nodes[i]
+		} else {
+			c.unreached[name] = errs[i]
+		}
+	}
+	if err := errors.Join(errs...); errors.Is(err, errBusy) {
+		c.Close()
+		return nil, admin.Failf("not-movable", "%w", errBusy)
+	}
+	return c, nil
+}
+
+// Close ends the sessions.
+func (c *Cluster) Close() {
+	each(c.names(), func(name string) (any, error) {
+		if n := c.nodes[name]; n != nil {
+			n.close()
+		}
+		return nil, nil
+	})
+	c.unlock()
+}
+
+func (c *Cluster) names() (names []string) {
+	for _, m := range c.members {
+		names = append(names, m.Name)
+	}
+	return names
+}
+
+// each calls f for all nodes at once.
+func each[T any](names []string, f func(name string) (T, error)) ([]T, []error) {
+	results, errs := make([]T, len(names)), make([]error, len(names))
+	var group sync.WaitGroup
+	for i, name := range names {
+		group.Go(func() { results[i], errs[i] = f(name) })
+	}
+	group.Wait()
+	return results, errs
+}
+
+func (c *Cluster) call(ctx context.Context, name string, r *request) (*reply, error) {
+	if c.nodes[name] == nil {
+		return nil, fmt.Errorf("node %s: %w", name, c.unreached[name])
+	}
+	out, err := c.nodes[name].call(ctx, r)
+	if err != nil {
+		return nil, fmt.Errorf("node %s: %w", name, err)
+	}
+	return out, nil
+}
+
+// on sends the same request to nodes.
+func (c *Cluster) on(ctx context.Context, names []string, r *request) ([]*reply, []error) {
+	return each(names, func(name string) (*reply, error) { return c.call(ctx, name, r) })
+}
+
+// Inspect says what a move would keep, translate and change, and what blocks it.
+func (c *Cluster) Inspect(ctx context.Context) (Findings, error) {
+	if err := checkTools(); err != nil {
+		return nil, admin.Failf("not-movable", "%w", err)
+	}
+	live, err := queryCIB(ctx)
+	if err != nil {
+		return nil, admin.Failf("not-movable", "no Pacemaker answers on this node: %w", err)
+	}
+	f := inspectFiles(c.conf, live.doc, time.Now())
+	for _, p := range live.problems {
+		f.problem(Differs, p)
+	}
+	wants, err := simulate(ctx, live.xml)
+	if err != nil {
+		return nil, admin.Failf("program-failed", "%w", err)
+	}
+	f.wants(wants)
+	return append(f, c.survey(ctx, live.doc)...), nil
+}
+
+// survey has each node look at itself.
+func (c *Cluster) survey(ctx context.Context, original *cib.Document) (f Findings) {
+	doc, _ := cib.Import(original)
+	var used []agents.Ref
+	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+		if ref := (agents.Ref{Class: r.Class, Provider: r.Provider, Type: r.Type}); r.Type != "" && !slices.Contains(used, ref) {
+			used = append(used, ref)
+		}
+	})
+	replies, errs := each(c.names(), func(name string) (*reply, error) {
+		m := c.members[slices.Index(c.names(), name)]
+		return c.call(ctx, name, &request{Op: steps.Inspect, Survey: &surveyRequest{Node: name, Links: m.Links, IPVersion: c.conf.IPVersion,
+			Datagram: datagramPort(c.conf), Agents: used, Secrets: hiddenFiles(doc)}})
+	})
+	c.links = map[string][]api.Link{}
+	var versions []string
+	for i, name := range c.names() {
+		if errs[i] != nil {
+			f.add(Blocks, "node "+name, "install quorate-core there, and let root log in from here by ssh without a question",
+				"it was not inspected: %v", errors.Unwrap(errs[i]))
+			continue
+		}
+		f = append(f, replies[i].Survey.Findings...)
+		c.links[name] = replies[i].Survey.Links
+		versions = append(versions, replies[i].Survey.Version)
+	}
+	slices.Sort(versions)
+	if versions = slices.Compact(versions); len(versions) > 1 {
+		f.add(Blocks, "Pacemaker", "finish its upgrade first", "the nodes have the versions %s", some(versions))
+	}
+	return f
+}
+
+// world is a view with what it was made from.
+type world struct {
+	steps.View
+	// state is Quorate's, and live Pacemaker's. Each is nil if it does not answer.
+	state *command.State
+	live  *liveCIB
+	// newest is the highest version of a CIB on a disk.
+	newest version
+}
+
+// leaderTime is how long a look at the world waits for a leader of Quorate.
+const leaderTime = 2 * time.Second
+
+func (c *Cluster) observe(ctx context.Context) *world {
+	w := &world{}
+	replies, errs := c.on(ctx, c.names(), &request{Op: opObserve})
+	disks := make([]version, len(replies))
+	for i, name := range c.names() {
+		var n steps.Node
+		if errs[i] == nil {
+			n, disks[i] = replies[i].Node.Node, replies[i].Node.Disk
+		}
+		if w.newest.before(disks[i]) {
+			w.newest = disks[i]
+		}
+		n.Name = name
+		w.Nodes = append(w.Nodes, n)
+	}
+	own := w.Nodes[slices.Index(c.names(), c.self)]
+	if own.Pacemaker {
+		w.observePacemaker(ctx, disks)
+	}
+	if own.Daemon {
+		w.observeQuorate(ctx)
+	}
+	return w
+}
+
+func (w *world) observeQuorate(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, leaderTime)
+	defer cancel()
+	st, err := quorate().State(ctx, false)
+	if err != nil {
+		return
+	}
+	w.state, w.Quorum, w.Phase = st, true, st.Phase()
+	for i := range w.Nodes {
+		m := st.Member(w.Nodes[i].Name)
+		w.Nodes[i].Online = m != nil && m.Online
+	}
+}
+
+// observePacemaker asks for the DC's state between two reads of the CIB, so that idle is said of that very CIB.
+func (w *world) observePacemaker(ctx context.Context, disks []version) {
+	before, err := queryCIB(ctx)
+	if err != nil || dcOf(before.doc) == "" {
+		return
+	}
+	w.live = before
+	idle := isIdle(ctx, dcOf(before.doc))
+	if idle {
+		if w.live, err = queryCIB(ctx); err != nil {
+			return
+		}
+	}
+	doc := w.live.doc
+	c, err := policy.State(policy.Input{Document: doc, Now: time.Now(), Quorate: true})
+	if err != nil {
+		return
+	}
+	idle = idle && versionOf(doc) == versionOf(before.doc) && doc.Head.NumUpdates == before.doc.Head.NumUpdates
+	w.Pacemaker = &steps.Pacemaker{Maintenance: inMaintenance(doc), Idle: idle, Configured: len(doc.Config.Resources) > 0, Version: fmt.Sprint(versionOf(doc))}
+	for i := range w.Nodes {
+		n := c.NodeByName(w.Nodes[i].Name)
+		w.Nodes[i].Joined = n != nil && n.Online && !n.Pending && !n.Unclean
+		w.Nodes[i].Saved = disks[i] == versionOf(doc)
+	}
+}

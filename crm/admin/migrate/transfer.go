@@ -1,0 +1,205 @@
+package migrate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/crm/admin/migrate/corosync"
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/membership"
+)
+
+const maintenanceMode = "maintenance-mode"
+
+// datagramPort is a UDP port that corosync leaves free. It takes 5405 and up for its links unless the file names others,
+// and with multicast also the port below.
+func datagramPort(conf *corosync.Config) int {
+	port := 5415
+	for slices.ContainsFunc(conf.Ports, func(p int) bool { return port >= p-1 && port < p+membership.MaxLinks }) {
+		port += 10
+	}
+	return port
+}
+
+// timingOf keeps a token timeout that somebody has chosen: it tells for how long these machines can stall.
+func timingOf(conf *corosync.Config) cib.TimingSettings {
+	dead := min(conf.Token, 2*time.Minute)
+	if dead <= membership.DefaultTiming.Dead {
+		return cib.TimingSettings{}
+	}
+	return cib.TimingSettings{DeadAfter: fmt.Sprintf("%dms", dead.Milliseconds()), QuorumTimeout: fmt.Sprintf("%dms", 3*dead.Milliseconds())}
+}
+
+// firstDocument is what Quorate is formed with: corosync's nodes in their order, and nothing that could run.
+func firstDocument(conf *corosync.Config, members []member) *cib.Document {
+	doc := &cib.Document{}
+	doc.Config.Cluster = cib.ClusterSettings{Timing: timingOf(conf), Ports: cib.PortSettings{Datagram: datagramPort(conf)}}
+	for _, m := range members {
+		doc.Config.Nodes = append(doc.Config.Nodes, cib.Node{ID: fmt.Sprint(m.ID), Name: m.Name})
+	}
+	return doc
+}
+
+// imported is Quorate's present document with Pacemaker's configuration. The maintenance of a handover does not go along.
+func imported(now, theirs *cib.Document) (*cib.Document, error) {
+	doc, _ := cib.Import(theirs)
+	doc = cib.WithoutPositions(doc)
+	cib.DeleteValue(doc.Config.Properties, maintenanceMode)
+	nodes := slices.Clone(now.Config.Nodes)
+	for i := range nodes {
+		own, n := nodes[i], doc.Config.Node(nodes[i].Name)
+		if n == nil || n.ID != own.ID || len(nodes) != len(doc.Config.Nodes) {
+			return nil, fmt.Errorf(`the nodes of Pacemaker have changed since Quorate was formed: run "crm migrate back", and begin again`)
+		}
+		nodes[i] = *n
+		nodes[i].Links, nodes[i].Voter = own.Links, own.Voter
+	}
+	doc.Config.Nodes, doc.Config.Cluster = nodes, now.Config.Cluster
+	doc.Head, doc.Status = now.Head, now.Status
+	return doc, nil
+}
+
+// managersAttributes are those that a manager keeps for itself, beside all that begin with #.
+var managersAttributes = []string{"shutdown", "terminate", "probe_complete",
+	command.FenceTestAttribute, command.TwinAttribute, command.StartRefusedAttribute, command.FilesAttribute}
+
+// attribute is a transient attribute of a node.
+type attribute struct{ node, name string }
+
+// transientAttributes returns the attributes that go from one manager to the other, with the fail counts among them.
+// Those of node health begin with # too, and are written by agents.
+func transientAttributes(doc *cib.Document) map[attribute]string {
+	values := map[attribute]string{}
+	for i := range doc.Status.Nodes {
+		n := &doc.Status.Nodes[i]
+		if doc.Config.Node(n.Name) == nil {
+			continue
+		}
+		for _, set := range n.Attributes {
+			for _, p := range set.Pairs {
+				internal := strings.HasPrefix(p.Name, "#") && !strings.HasPrefix(p.Name, "#health")
+				if !internal && !slices.Contains(managersAttributes, p.Name) && p.Value != "" {
+					values[attribute{n.Name, p.Name}] = p.Value
+				}
+			}
+		}
+	}
+	return values
+}
+
+// attributeChanges gives the nodes of one document the transient attributes that they have in another.
+func attributeChanges(now, wanted *cib.Document) (list []command.Attribute) {
+	has, wants := transientAttributes(now), transientAttributes(wanted)
+	for a, value := range wants {
+		if has[a] != value {
+			list = append(list, command.Attribute{Node: a.node, Name: a.name, Value: value})
+		}
+	}
+	for a := range has {
+		if wants[a] == "" {
+			list = append(list, command.Attribute{Node: a.node, Name: a.name, Delete: true})
+		}
+	}
+	slices.SortFunc(list, func(a, b command.Attribute) int { return strings.Compare(a.Node+" "+a.Name, b.Node+" "+b.Name) })
+	return list
+}
+
+// ticketChanges gives one document the tickets of another. A ticket of which only the name is said is deleted.
+func ticketChanges(now, wanted *cib.Document) []cib.TicketState {
+	list := slices.Clone(wanted.Status.Tickets)
+	for _, t := range now.Status.Tickets {
+		if !slices.ContainsFunc(list, func(x cib.TicketState) bool { return x.ID == t.ID }) {
+			list = append(list, cib.TicketState{ID: t.ID})
+		}
+	}
+	return list
+}
+
+// withMaintenance returns a copy of a document in which maintenance-mode is on, or is not set.
+func withMaintenance(doc *cib.Document, on bool) *cib.Document {
+	doc = doc.Clone()
+	cib.DeleteValue(doc.Config.Properties, maintenanceMode)
+	if on {
+		cib.SetValue(&doc.Config, &doc.Config.Properties, cib.BootstrapSet, maintenanceMode, "true")
+	}
+	return doc
+}
+
+// skeleton is the CIB with which Pacemaker starts beside Quorate. It has no resources, because their probes must wait
+// for the attributes. All nodes start together, so none waits long for a DC that might be there already.
+func skeleton(exported *cib.Document, newest version) *cib.Document {
+	doc := &cib.Document{Head: cib.Head{AdminEpoch: newest.AdminEpoch, Epoch: newest.Epoch + 1, ValidateWith: exported.Head.ValidateWith}}
+	doc.Config.Nodes = exported.Config.Nodes
+	cib.SetValue(&doc.Config, &doc.Config.Properties, cib.BootstrapSet, "dc-deadtime", "3s")
+	return withMaintenance(doc, true)
+}
+
+// resolveStored puts the values of stored secrets in the place of their references, since Pacemaker has no such store.
+// Other references block, except those to the files of cibsecret, which the export has translated.
+func (f *Findings) resolveStored(doc *cib.Document, open func(name string) (string, error)) {
+	resolve := func(where string, sets []cib.AttributeSet) {
+		for _, set := range sets {
+			for i := range set.Pairs {
+				p := &set.Pairs[i]
+				kind, name, isReference := cib.ParseReference(p.Value)
+				if !isReference {
+					continue
+				}
+				if kind != "store" {
+					f.add(Blocks, where, "set the value itself", "%s refers to a secret of the kind %s, which Pacemaker cannot resolve", p.Name, kind)
+					continue
+				}
+				value, err := open(name)
+				if err != nil {
+					f.add(Blocks, where, "run crm migrate back on a node that has the secret", "%s: %v", p.Name, err)
+					continue
+				}
+				p.Value = value
+				f.add(Differs, where, "hide it with cibsecret, if you wish", "%s stands in Pacemaker's CIB in the open", p.Name)
+			}
+		}
+	}
+	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+		where := r.Kind.String() + " " + r.ID
+		resolve(where, r.Params)
+		for _, op := range r.Operations.List {
+			resolve(where, op.Params)
+		}
+	})
+	for _, a := range doc.Config.Alerts {
+		resolve("alert "+a.ID, a.Params)
+		for _, r := range a.Recipients {
+			resolve("alert "+a.ID, r.Params)
+		}
+	}
+}
+
+// inspectBack says what of Quorate's state Pacemaker cannot take.
+func inspectBack(st *command.State, members []member) (f Findings) {
+	for _, m := range members {
+		if own := st.Member(m.Name); own == nil || uint32(own.NodeID) != m.ID {
+			f.add(Blocks, confLine(m.Line), "make corosync.conf on all nodes list the present nodes, with the ids of crm node list",
+				"Quorate has no node %s with the id %d", m.Name, m.ID)
+		}
+	}
+	for i := range st.Members {
+		m := &st.Members[i]
+		_, armed := command.Watchdog(st, m.Name)
+		switch where := "node " + m.Name; {
+		case m.Removed:
+		case !slices.ContainsFunc(members, func(x member) bool { return x.Name == m.Name }):
+			f.add(Blocks, where, "crm cluster remove "+m.Name, "it is not in corosync.conf")
+		case !m.Online:
+			f.add(Blocks, where, "start it", "it is not online")
+		case armed:
+			f.add(Blocks, where, "take [watchdog] out of quorated.toml", "its watchdog is armed, and cannot be handed over")
+		}
+	}
+	if cib.IsTrue(cib.EffectiveProperty(st.Document, maintenanceMode)) {
+		f.add(Blocks, "cluster properties", "crm maintenance off", "the cluster is in maintenance, which the way back would end")
+	}
+	return f
+}
