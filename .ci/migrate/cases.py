@@ -1,0 +1,148 @@
+"""The cases of the lab. Each begins and ends with Pacemaker in charge."""
+import json
+import re
+
+import judge
+from cluster import Cluster, expect
+from machines import CRM, IDS, until
+
+GOALS = {"run": "Quorate", "back": "Pacemaker"}
+# The steps at whose beginning a fault comes, by what crm prints.
+STEPS = {
+    "run": ["forming Quorate", "copying configuration", "phase freezing", "into maintenance", "freezing+copying configuration",
+            "phase detaching", "masking and stopping", "phase managing", "stopping corosync"],
+    "back": ["starting Pacemaker in maintenance", "phase holding", "copying configuration", "checking that Pacemaker",
+             "phase thawing", "ending Pacemaker's maintenance", "removing Quorate"],
+}
+FAULTS = ("kill", "interrupt", "power", "own-power", "cut")
+
+
+def round_trip(c: Cluster) -> None:
+    """What the guide says: inspect, rehearse, move, lose a node, change something, and move back."""
+    n1, n2 = c.n["n1"], c.n["n2"]
+    since = len(c.events())
+    report = json.loads(c.must("n2", "inspect --output json"))
+    expect(any("cibsecret" in f["text"] for f in report["findings"]), f"inspect says nothing of cibsecret: {report}")
+    c.must("n2", "run --rehearse")
+    expect(c.manager() == "Pacemaker", "Pacemaker does not manage during the rehearsal")
+    c.judge(since)
+
+    # The rehearsal goes stale: Pacemaker moves a service, and gets another configuration.
+    target = min(set(c.n) - judge.Places(c.events()).active["hidden"])
+    n1.sh(f"crm_resource --resource hidden --move --node {target}; crm_attribute --node n2 --name rack --update 12")
+    until("hidden to move", lambda: judge.Places(c.events()).active["hidden"] == {target})
+    n1.sh("crm_resource --resource hidden --clear")
+    c.settle()
+    expect("quorate" not in (c.lab.shared / "alerts").read_text(), "Quorate has called an alert agent during the rehearsal")
+
+    since = len(c.events())
+    c.must("n1", "run", measure=True)
+    c.managed_by("Quorate")
+    c.judge(since)
+    for name in c.n:
+        expect(f"{name}({IDS[name]})" in n1.sh(f"{CRM} node list"), f"{name} has another id")
+    holder = c.n[min(judge.Places(c.events()).active["unit"])]
+    expect("Restart=no" in holder.sh("cat /run/systemd/system/lab.service.d/zz-quorate.conf"), "systemd may restart the adopted unit")
+
+    since, victim = len(c.events()), min(set(c.n) - {"n1"}, key=lambda n: n not in judge.Places(c.events()).promoted["lazy"])
+    with c.lab.power:
+        c.n[victim].power_off()
+    until("the fencing", lambda: judge.Event("Quorate", victim, "fence", "-") in c.events()[since:])
+    c.settle()
+    c.judge(since, victim)
+
+    n1.sh(f"{CRM} configure primitive added ocf:traced:Lazy params passwd=sealed op monitor interval=20s timeout=60s")
+    c.resources.append("added")
+    c.settle()
+    since = len(c.events())
+    c.must("n2", "back", measure=True)
+    c.managed_by("Pacemaker")
+    c.settle()
+    c.judge(since)
+    cib = n2.sh("cibadmin --query")
+    for part in ('id="added"', 'value="lrm://"', 'granted="true"', "fail-count-flaky"):
+        expect(part in cib, f"the CIB has no {part}")
+    expect("maintenance-mode" not in cib and "by-cibsecret" not in cib, "the CIB has what does not belong there")
+    expect(n2.sh("crm_attribute --node n2 --name rack --query --quiet").strip() == "12", "n2 has lost its attribute")
+
+
+def refusals(c: Cluster) -> None:
+    """What cannot be moved is named, and Pacemaker stays in charge."""
+    n1, n2 = c.n["n1"], c.n["n2"]
+    since = len(c.events())
+    for make, undo, cause in [
+        ("chmod g+w /usr/sbin/fence_lab", "chmod g-w /usr/sbin/fence_lab", "others than root can change /usr/sbin/fence_lab"),
+        ("systemd-run --unit=rider --property=PartOf=corosync.service sleep 600", "systemctl stop rider", "rider.service would stop with corosync"),
+        ("cp /bin/sleep /run/sbd; chmod +x /run/sbd; cp /run/sbd /root/; systemd-run --unit=named /root/sbd 600", "systemctl stop named", "sbd runs"),
+        ("systemctl stop ssh", "systemctl start ssh", "it was not inspected"),
+    ]:
+        n2.sh(make)
+        c.refused("n1", "run", cause)
+        n2.sh(undo)
+    n1.sh("test ! -e /var/lib/quorate/node")
+
+    # A service that Quorate's probes do not find, because only the environment of Pacemaker makes its agent work.
+    agent, wrong = "/usr/lib/ocf/resource.d/traced/Dummy", r"2i [ $1 != monitor ] || grep -q pacemaker.service /proc/self/cgroup || exit 7"
+    for m in c.n.values():
+        m.sh(f"sed -i '{wrong}' {agent}")
+    c.refused("n1", "run", "Quorate would start geo")
+    for m in c.n.values():
+        m.sh(f"sed -i 2d {agent}")
+
+    # A handover that takes too long is called off.
+    c.refused("n1", "run --limit 1ms", "took more than")
+    c.must("n1", "back")
+    c.managed_by("Pacemaker")
+    c.judge(since)
+
+
+def history(c: Cluster) -> None:
+    """Both managers agree on what this Pacemaker has decided, also by the files of a crm_report."""
+    output = c.must("n1", "inspect --history")
+    print("   ", output[output.index("On "):].strip())
+    counts = re.search(r"On (\d+) of (\d+) decisions", output)
+    expect(counts and int(counts[1]) > 0 and "not compared" not in output, output)
+    c.n["n1"].sh("cd /root; crm_report --single-node --from \"$(date -d '-1 hour' '+%F %T')\" report </dev/null")
+    expect("Nothing blocks" in c.must("n1", "inspect /root/report.tar.*"), "the report blocks")
+
+
+def fault(c: Cluster, goal: str, step: str, kind: str, turn: bool) -> None:
+    """A fault comes at a step. Then the administrator goes on, or with turn goes the other way."""
+    c.fail_at_home()
+    if goal == "back":
+        c.must("n1", "run", measure=True)
+        c.settle()
+    since, awaited = len(c.events()), step.split("+")
+    coordinator = "n2"
+    victim = {"power": c.lab.names[-1], "cut": c.lab.names[-1], "own-power": coordinator}.get(kind)
+
+    def on_step(line: str) -> None:
+        if not awaited or awaited[0] not in line:
+            return
+        awaited.pop(0)
+        if awaited:
+            return
+        if victim and kind == "cut":
+            c.n[victim].cut()
+        elif victim:
+            with c.lab.power:
+                c.n[victim].power_off()
+        else:
+            c.n[coordinator].sh(f"kill -{'KILL' if kind == 'kill' else 'INT'} $(cat /run/migrate.pid) || true")
+
+    c.migrate(coordinator, goal, on_step)
+    expect(not awaited, f"there was no step '{step}'")
+    then = next(g for g in GOALS if (g != goal) == turn)
+    if kind in ("kill", "own-power"):
+        until("the locks to be free", lambda: "another crm migrate" not in c.migrate("n1", then)[1])
+    until("a manager", lambda: c.manager() in judge.MANAGERS, limit=30)
+    if victim:
+        until("the fencing", lambda: any(e.operation == "fence" and e.node == victim for e in c.events()[since:]))
+        until("ssh on the fenced node", lambda: c.n["n1"].sh(f"ssh -o ConnectTimeout=2 {victim} echo up"))
+    c.settle()
+    c.must("n1", then)
+    c.managed_by(GOALS[then])
+    if then == "run":
+        c.must("n1", "back", measure=True)
+    c.settle()
+    c.judge(since, victim)
