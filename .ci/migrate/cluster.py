@@ -16,11 +16,11 @@ def expect(condition: object, text: str) -> None:
 
 
 class Cluster:
-    def __init__(self, lab: Lab, more: str = "") -> None:
-        """Boots Pacemaker with cluster.crm and more statements."""
+    def __init__(self, lab: Lab) -> None:
+        """Boots Pacemaker with cluster.crm."""
         self.lab, self.n = lab, lab.machines
         self.gaps: dict[str, list[float]] = {"run": [], "back": []}
-        text = (HERE / "cluster.crm").read_text() + more
+        text = (HERE / "cluster.crm").read_text()
         if "n3" not in lab.names:
             text = text.replace(" n3: power", "").replace(" n3", "")
         self.resources = [r for r in re.findall(r"^primitive (\S+)", text, re.M) if r != "power"]
