@@ -98,6 +98,7 @@ type Leader struct {
 	window       dispatchWindow
 	levels       levels
 	lifetimes    lifetimes
+	restarts     restarts
 	quarantines  quarantines
 	shutdowns    shutdowns
 	stopping     map[leaver]bool // processes that the log has asked to leave; they may not have applied that yet
@@ -335,6 +336,9 @@ func (l *Leader) Tick(now time.Duration, wall time.Time, free bool) {
 		l.propose(e, wall)
 	}
 	if e := l.lifetimes.tick(now, wall, l.state); e != nil {
+		l.propose(e, wall)
+	}
+	if e := l.restarts.tick(now, l.state, l.Idle); e != nil {
 		l.propose(e, wall)
 	}
 	if e := l.quarantines.tick(now, wall, l.state); e != nil {
