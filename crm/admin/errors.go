@@ -18,6 +18,8 @@ type Error struct {
 	Err  error
 	// Hint says what to do next. It is empty where the code says enough.
 	Hint string
+	// APIHint replaces Hint in answers of the API, where that names a command or an option of crm.
+	APIHint string
 }
 
 // Error implements error.
@@ -34,6 +36,13 @@ func Failf(code, format string, args ...any) *Error {
 // Next adds what to do next.
 func (e *Error) Next(format string, args ...any) *Error {
 	return &Error{Code: e.Code, Err: e.Err, Hint: fmt.Sprintf(format, args...)}
+}
+
+// NextByAPI adds what a program does next.
+func (e *Error) NextByAPI(format string, args ...any) *Error {
+	out := *e
+	out.APIHint = fmt.Sprintf(format, args...)
+	return &out
 }
 
 // ErrNeedsCluster says that a file will not do.

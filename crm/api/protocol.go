@@ -26,6 +26,7 @@ const (
 	PathNodes       = "/v2/nodes"
 	PathLinks       = "/v2/links"
 	PathResources   = "/v2/resources"
+	PathTickets     = "/v2/tickets"
 	PathFailures    = "/v2/failures"
 	PathOperations  = "/v2/operations"
 	PathDecisions   = "/v2/decisions"
@@ -62,14 +63,15 @@ var Routes = []Route{
 	{Endpoint: Endpoint{"GET", PathNodes, acl.StatusRead, "All nodes with their states; the same on each node."}, Out: []Node{}},
 	{Endpoint: Endpoint{"GET", PathLinks, acl.StatusRead, "All links from node to node: which of them carry heartbeats."}, Out: []LinkState{}},
 	{Endpoint: Endpoint{"GET", PathResources, acl.StatusRead, "Resources with where they are active; groups and clones have theirs in them."}, Out: []Resource{}},
+	{Endpoint: Endpoint{"GET", PathTickets, acl.StatusRead, "The tickets that have a state, and for who may read the configuration also those that only a constraint names."}, Out: []Ticket{}},
 	{Endpoint: Endpoint{"GET", PathFailures, acl.StatusRead, "Operations that failed and were not cleaned up."}, Out: []Failure{}},
 	{Endpoint: Endpoint{"GET", PathOperations, acl.StatusRead, "Operations that are under way."}, Out: []Operation{}},
 	{Endpoint: Endpoint{"GET", PathResults, acl.StatusRead, "The results of operations among the newest 2,000 or more events, which the node keeps."}, Out: Results{}},
 	{Endpoint: Endpoint{"GET", PathIncidents, acl.StatusRead, "The newest 50 failures of nodes and resources, each with its detection, fencing, operations and outages; the newest first."}, Out: []Incident{}},
 	{Endpoint: Endpoint{"POST", PathResourceDo, "", "Start, stop, restart, move or clean up a resource, or have the cluster manage it or leave it alone. It answers when the order is recorded; events tell what comes of it. A restart answers when the resource runs again."},
-		In: ResourceOrder{}, Out: ProposeReply{}},
-	{Endpoint: Endpoint{"POST", PathNodeOrder, "", "Put a node in or out of standby or maintenance, have it fenced, or confirm that it is off."}, In: NodeOrder{}, Out: ProposeReply{}},
-	{Endpoint: Endpoint{"POST", PathTicketOrder, "", "Grant, revoke or change a ticket."}, In: TicketOrder{}, Out: ProposeReply{}},
+		In: ResourceOrder{}, Out: OrderReply{}},
+	{Endpoint: Endpoint{"POST", PathNodeOrder, "", "Put a node in or out of standby or maintenance, have it fenced, or confirm that it is off."}, In: NodeOrder{}, Out: OrderReply{}},
+	{Endpoint: Endpoint{"POST", PathTicketOrder, "", "Grant, revoke or change a ticket."}, In: TicketOrder{}, Out: OrderReply{}},
 	{Endpoint: Endpoint{"GET", PathEvents2, acl.ConfigRead, "What happens, as server-sent events, until the client goes. `status:read` is enough for all kinds but `config`."},
 		Query: []Parameter{{"after", "id of the last event that was seen: begin behind it"}, {"kind", "only these kinds, with commas between them"}, {"node", "only of this node"}, {"resource", "only of this resource, or of what is in this group or clone"}},
 		Out:   Event{}, Media: EventStream},
@@ -269,6 +271,7 @@ type ResourceOrder struct {
 	Node     string `json:"node,omitempty"`     // to move it to, or ban it from; restart, clear, cleanup, refresh and clearstate are for this node only
 	Reason   string `json:"reason,omitempty"`   // for the record
 	Lifetime int64  `json:"lifetime,omitempty"` // of a move or ban, in seconds; 0 = until it is cleared
+	All      bool   `json:"all,omitempty"`      // cleanup and refresh are for all resources; resource is then empty
 }
 
 // NodeOrder tells what to do with a node.

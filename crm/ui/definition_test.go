@@ -53,7 +53,8 @@ func TestApply_EachFrontEnd(t *testing.T) {
 				c := newCluster(t, protected)
 				before := c.stored()
 				said, ok := apply(c, c.edited(row.old, row.replacement))
-				if ok != (row.refusal == "") || ok == (c.stored() == before) || !strings.Contains(said, row.refusal) {
+				if ok != (row.refusal == "") || ok == (c.stored() == before) || !strings.Contains(said, row.refusal) ||
+					name == "api" && strings.Contains(said, "crm -F") {
 					t.Errorf("success = %v: %s", ok, said)
 				}
 			})
@@ -113,5 +114,30 @@ func TestDrill_RestartedInPlace(t *testing.T) {
 	}
 	if worst["db"] == 0 || worst["web"] <= worst["db"] {
 		t.Errorf("at worst: %v", worst)
+	}
+}
+
+// What the cluster prints of its configuration is no change, in any form and after any orders.
+func TestPlan_Unchanged(t *testing.T) {
+	c := newCluster(t, ordered+"\n"+`primitive db ocf:test:Dummy params port=1 op monitor interval=10s op start timeout=30s
+order z-first Mandatory: db web
+colocation a-with inf: web db
+rsc_ticket here t: db
+tag all db web
+rsc_defaults resource-stickiness=1
+op_defaults timeout=30s`)
+	typed("crm resource stop g1", "crm resource start g", "crm resource stop p", "crm resource move web b --for 1h", "crm resource ban g c",
+		"crm node standby c", "crm node online c", "crm_attribute -n batch-limit -v 5",
+		"crm_resource -r web -m -p priority -v 3", "crm_resource -r web -m -d priority")(c)
+	for form, line := range map[string]string{"crm": "crm configure show", "toml": "crm export toml", "xml": "cibadmin -Q"} {
+		answer, ok := c.api(api.PathPlan, api.Definition{Text: c.must(line), Form: form})
+		if !ok || len(decode[api.Plan](t, answer).Changes) > 0 {
+			t.Errorf("%s: %s", line, answer)
+		}
+	}
+	text := strings.Replace(c.must("crm configure show"), "port=1", "port=2", 1)
+	answer, _ := c.api(api.PathPlan, api.Definition{Text: text, Form: "crm"})
+	if changes := decode[api.Plan](t, answer).Changes; len(changes) != 1 {
+		t.Errorf("one parameter is changed: %q", changes)
 	}
 }

@@ -1,15 +1,21 @@
 package ui
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/simulate"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 const ordered = `property fencing-enabled=false
@@ -32,6 +38,7 @@ type order struct {
 	target       ops.Target
 	do, on, node string
 	seconds      int
+	all          bool
 }
 
 // orderCase is one order in the words of each front end, and what must come of it.
@@ -43,6 +50,8 @@ type orderCase struct {
 	order       order
 
 	refused bool
+	// warns is part of what the shell, the API and the page say. The tools print what Pacemaker's print.
+	warns string
 	// done are the starts and stops that follow, sorted.
 	done string
 	// has and lacks are parts of the configuration and the tickets afterwards; same says that those are as before.
@@ -56,6 +65,10 @@ func typed(lines ...string) func(c *cluster) {
 			c.must(line)
 		}
 	}
+}
+
+func failedInstances(c *cluster) {
+	c.inject(simulate.Injection{Operations: []string{"u:0_start_0@c=1", "u:1_start_0@c=1"}})
 }
 
 var orderCases = []orderCase{
@@ -93,7 +106,7 @@ var orderCases = []orderCase{
 	{name: "restart of a cloned primitive", prepare: typed("crm resource meta p set target-role Started"),
 		shell: "crm resource restart p", tool: "crm_resource --restart -r p", order: order{do: "restart", on: "p"},
 		done: "start p a, start p b, start p c, stop p a, stop p b, stop p c", same: true},
-	{name: "restart of a clone on one node", tool: "crm_resource --restart -r pc -N b",
+	{name: "restart of a clone on one node", shell: "crm resource restart pc --node b", tool: "crm_resource --restart -r pc -N b",
 		order: order{do: "restart", on: "pc", node: "b"}, done: "start p b, stop p b", same: true},
 	{name: "restart of what runs nowhere", prepare: typed("crm resource ban web a", "crm resource ban web b", "crm resource ban web c"),
 		shell: "crm resource restart web", tool: "crm_resource --restart -r web", order: order{do: "restart", on: "web"}, refused: true, same: true},
@@ -103,9 +116,30 @@ var orderCases = []orderCase{
 		shell: "crm resource restart web", tool: "crm_resource --restart -r web", order: order{do: "restart", on: "web"}, refused: true, same: true},
 	{name: "restart that does not come back", prepare: func(c *cluster) { c.fail("u:0_start_0@c=1") },
 		shell: "crm resource restart uc", tool: "crm_resource --restart -r uc", order: order{do: "restart", on: "uc"}, refused: true, same: true},
-	{name: "cleanup of a unique clone", prepare: func(c *cluster) {
-		c.inject(simulate.Injection{Operations: []string{"u:0_start_0@c=1", "u:1_start_0@c=1"}})
-	}, shell: "crm resource cleanup uc", tool: "crm_resource -C -r uc", order: order{do: "cleanup", on: "uc"}, done: "start u:0 c, start u:1 c"},
+	{name: "cleanup of a unique clone", prepare: failedInstances, shell: "crm resource cleanup uc", tool: "crm_resource -C -r uc", order: order{do: "cleanup", on: "uc"}, done: "start u:0 c, start u:1 c"},
+	{name: "cleanup of everything", prepare: failedInstances, shell: "crm resource cleanup", tool: "crm_resource -C",
+		order: order{do: "cleanup", all: true}, done: "start u:0 c, start u:1 c"},
+	{name: "cleanup of an instance", prepare: failedInstances, shell: "crm resource cleanup u:1", tool: "crm_resource -C -f -r u:1",
+		order: order{do: "cleanup", on: "u:1"}, done: "start u:1 c"},
+	{name: "stop of everything", shell: "crm resource stop", order: order{do: "stop", all: true}, refused: true, same: true},
+	{name: "stop of an instance", shell: "crm resource stop p:0", order: order{do: "stop", on: "p:0"},
+		refused: true, warns: "names one instance", same: true},
+	{name: "restart of an instance", shell: "crm resource restart p:0", tool: "crm_resource --restart -r p:0", order: order{do: "restart", on: "p:0"},
+		refused: true, warns: "names one instance", same: true},
+	{name: "ban of an instance", shell: "crm resource ban p:0 a", tool: "crm_resource -B -r p:0 -N a", order: order{do: "ban", on: "p:0", node: "a"},
+		refused: true, warns: "names one instance", same: true},
+	{name: "clear of an instance", prepare: typed("crm resource ban p b"), shell: "crm resource clear p:0", tool: "crm_resource -U -r p:0",
+		order: order{do: "clear", on: "p:0"}, refused: true, warns: "names one instance", same: true},
+	{name: "move to where it runs", shell: "crm resource move web a", tool: "crm_resource -M -f -r web -N a",
+		order: order{do: "move", on: "web", node: "a"}, warns: "web runs on a already", has: []string{"cli-prefer-web"}},
+	{name: "start in a stopped group", prepare: typed("crm resource stop g"), shell: "crm resource start g2", tool: "crm_resource -r g2 -m -p target-role -v Started",
+		order: order{do: "start", on: "g2"}, warns: "g1 comes before it in the group g and is stopped; start g"},
+	{name: "start of the first in a stopped group", prepare: typed("crm resource stop g"), shell: "crm resource start g1",
+		tool: "crm_resource -r g1 -m -p target-role -v Started", order: order{do: "start", on: "g1"}, done: "start g1 a"},
+	{name: "stop in an unmanaged group", prepare: typed("crm resource unmanage g"), shell: "crm resource stop g2",
+		order: order{do: "stop", on: "g2"}, warns: "g2 does not stop yet: g is unmanaged"},
+	{name: "start of a group leaves no empty set", prepare: typed("crm resource stop g1"), shell: "crm resource start g",
+		order: order{do: "start", on: "g"}, done: "start g1 a, start g2 a", lacks: []string{"meta primitive"}},
 	{name: "unmanage", shell: "crm resource unmanage p", tool: "crm_resource -r p -m -p is-managed -v false",
 		order: order{do: "unmanage", on: "p"}, has: []string{"clone pc p meta is-managed=false"}},
 	{name: "standby", shell: "crm node standby b", tool: "crm_standby -N b -v on",
@@ -114,12 +148,15 @@ var orderCases = []orderCase{
 		order: order{target: ops.Node, do: "online", on: "b"}, done: "start p b"},
 	{name: "online after a standby until the reboot", prepare: typed("crm node standby b reboot"), shell: "crm node online B",
 		order: order{target: ops.Node, do: "online", on: "B"}, done: "start p b"},
-	{name: "grant", shell: "crm site ticket grant t", tool: "crm_ticket -t t -g -f",
+	{name: "grant", prepare: configured("rsc_ticket web-here t: web"), done: "start web a", shell: "crm site ticket grant t", tool: "crm_ticket -t t -g -f",
 		order: order{target: ops.Ticket, do: "grant", on: "t"}, has: []string{"ticket t granted=true standby= ."}},
 	{name: "standby of a ticket", prepare: typed("crm site ticket grant t"), shell: "crm site ticket standby t", tool: "crm_ticket -t t -s",
-		order: order{target: ops.Ticket, do: "standby", on: "t"}, has: []string{"ticket t granted=true standby=true ."}},
+		order: order{target: ops.Ticket, do: "standby", on: "t"}, warns: "no constraint uses",
+		has: []string{"ticket t granted=true standby=true ."}},
 	{name: "revoke", prepare: typed("crm site ticket grant t"), shell: "crm site ticket revoke t", tool: "crm_ticket -t t -r -f",
-		order: order{target: ops.Ticket, do: "revoke", on: "t"}, has: []string{"ticket t granted=false"}},
+		order: order{target: ops.Ticket, do: "revoke", on: "t"}, warns: "no constraint uses", has: []string{"ticket t granted=false"}},
+	{name: "grant of a misspelt ticket", prepare: configured("rsc_ticket web-here T: web"), shell: "crm site ticket grant t", tool: "crm_ticket -t t -g -f",
+		order: order{target: ops.Ticket, do: "grant", on: "t"}, warns: "constraints use T"},
 	{name: "delete of no ticket", shell: "crm site ticket delete t", tool: "crm_ticket -t t -C",
 		order: order{target: ops.Ticket, do: "delete", on: "t"}, refused: true, same: true},
 }
@@ -145,11 +182,11 @@ func (row *orderCase) frontEnds() map[string]func(c *cluster) (string, bool) {
 			case ops.Ticket:
 				return c.api(api.PathTicketOrder, api.TicketOrder{Ticket: o.on, Order: o.do})
 			default:
-				return c.api(api.PathResourceDo, api.ResourceOrder{Resource: o.on, Order: o.do, Node: o.node, Lifetime: int64(o.seconds)})
+				return c.api(api.PathResourceDo, api.ResourceOrder{Resource: o.on, Order: o.do, Node: o.node, Lifetime: int64(o.seconds), All: o.all})
 			}
 		},
 		"page": func(c *cluster) (string, bool) {
-			return c.web("/api/do", map[string]any{"target": o.target, "do": o.do, "on": o.on, "node": o.node, "lifetime": o.seconds})
+			return c.web("/api/do", map[string]any{"target": o.target, "do": o.do, "on": o.on, "node": o.node, "lifetime": o.seconds, "all": o.all})
 		},
 	}
 	for name, line := range map[string]string{"shell": row.shell, "tool": row.tool} {
@@ -170,8 +207,15 @@ func TestOrders_EachFrontEnd(t *testing.T) {
 					row.prepare(c)
 				}
 				before, from := c.stored(), len(c.done)
-				if said, ok := give(c); ok == row.refused {
+				said, ok := give(c)
+				if ok == row.refused {
 					t.Fatalf("success = %v: %s", ok, said)
+				}
+				if name != "tool" && (!strings.Contains(said, row.warns) || row.warns == "" && strings.Contains(said, `"warnings"`)) {
+					t.Errorf("it says %s, want the warning %q", said, row.warns)
+				}
+				if name == "api" && strings.Contains(said, "crm ") {
+					t.Errorf("a program is told to run a command: %s", said)
 				}
 				after := c.stored()
 				if done := strings.Join(slices.Sorted(slices.Values(c.done[from:])), ", "); done != row.done && !row.refused {
@@ -190,6 +234,62 @@ func TestOrders_EachFrontEnd(t *testing.T) {
 	}
 }
 
+// Two things are otherwise in the tools than in the other front ends, because Pacemaker's tools do them so.
+func TestOrders_ToolsFollowPacemaker(t *testing.T) {
+	c := newCluster(t, ordered)
+	if said, ok := c.run("crm_resource -M -r web -N a"); ok || strings.Contains(c.stored(), "cli-prefer") {
+		t.Errorf("a move to where it runs is taken without --force: %s", said)
+	}
+	c.must("crm node standby b reboot")
+	c.done = nil
+	c.must("crm_standby -N b -v off")
+	if len(c.done) > 0 {
+		t.Errorf("the permanent value has ended a standby until the reboot: %v", c.done)
+	}
+	c.must("crm_standby -N b -l reboot -v off")
+	if !slices.Equal(c.done, []string{"start p b"}) {
+		t.Errorf("done: %v", c.done)
+	}
+}
+
+func TestTickets_API(t *testing.T) {
+	c := newCluster(t, ordered+"\nrsc_ticket web-here north: web")
+	c.must("crm site ticket grant south")
+	answer, _ := c.api(api.PathTickets, nil)
+	list := decode[[]api.Ticket](t, answer)
+	if len(list) != 2 || list[0].Granted || !slices.Equal(list[0].Constraints, []string{"web-here"}) ||
+		list[1].Name != "south" || !list[1].Granted || list[1].LastGranted == 0 {
+		t.Errorf("tickets: %s", answer)
+	}
+}
+
+// A restart that is interrupted while it waits for the stop leaves the configuration as it was. Until then the verdict names it.
+func TestRestart_Interrupted(t *testing.T) {
+	c := newCluster(t, ordered)
+	c.edit(func(*command.State) { c.stuck, c.local.Idle = true, false })
+	before := c.now().Document
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := ops.Do(ctx, admin.Connect(client.New(c.socket)), ops.Request{Target: ops.Resource, Order: "restart", Names: []string{"g"}})
+		ended <- err
+	}()
+	for len(ended) == 0 && !strings.Contains(c.must("crm status"), "Stopped for a restart: g") {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if said, ok := c.run("crm resource restart g"); ok || !strings.Contains(said, "being restarted already") {
+		t.Errorf("a second restart: %s", said)
+	}
+	interrupt()
+	if err := <-ended; admin.Code(err) != "interrupted" {
+		t.Errorf("it ends with %v", err)
+	}
+	if left := cib.Diff(before, c.now().Document); len(left) > 0 {
+		t.Errorf("left are %v", cib.Describe(before, left))
+	}
+}
+
 // The API takes each order by itself. The shell and the reference have to name it.
 func TestOrders_EachIsOffered(t *testing.T) {
 	reference, err := os.ReadFile("../../docs/reference-api.md")
@@ -200,7 +300,7 @@ func TestOrders_EachIsOffered(t *testing.T) {
 	for _, o := range ops.Orders {
 		_, section, _ := strings.Cut(strings.ToLower(string(reference)), "### "+string(o.Target)+"order")
 		if section, _, _ = strings.Cut(section, "###"); !strings.Contains(section, " "+o.Name) {
-			t.Errorf("the reference lacks the %s order %s: name it in crm/api/protocol.go", o.Target, o.Name)
+			t.Errorf("the reference lacks the %s order %s: name it in crm/api/protocol.go, and run go test ./crm/api -run Reference -rewrite", o.Target, o.Name)
 		}
 		if o.Target == ops.Ticket || o.Target == ops.Resource && o.Name == "ready" {
 			continue // these are words of "site ticket" and "resource maintenance"

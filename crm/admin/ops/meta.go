@@ -3,12 +3,14 @@ package ops
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/meta"
 )
 
 // setMeta makes an order that sets a meta-attribute.
@@ -76,9 +78,22 @@ func carriers(doc *cib.Document, names []string) (list []*cib.Resource, err erro
 	return list, nil
 }
 
+// configured is admin.FindResource for orders that act on all instances of a clone. It refuses the name of one instance,
+// since whoever gives it does not mean the others.
+func configured(doc *cib.Document, id string) (*cib.Resource, error) {
+	r, missing := admin.FindResource(doc, id)
+	if base, _, numbered := strings.Cut(id, ":"); missing != nil && numbered {
+		if _, err := admin.FindResource(doc, base); err == nil {
+			return nil, admin.Failf(api.CodeNotFound, "%s names one instance, and the order is for a whole resource", id).
+				Next("name %s for all instances; ban or restart it on a node for the instance there", base)
+		}
+	}
+	return r, missing
+}
+
 // named returns the resources that an id stands for: one, or for a tag those that have it.
 func named(doc *cib.Document, id string) ([]*cib.Resource, error) {
-	r, missing := admin.FindResource(doc, id)
+	r, missing := configured(doc, id)
 	if missing == nil {
 		return []*cib.Resource{r}, nil
 	}
@@ -121,13 +136,9 @@ func eachWithin(r *cib.Resource, f func(x *cib.Resource)) {
 // setForAll sets a meta-attribute of a resource, and removes it from its members, where it would override it.
 func setForAll(doc *cib.Document, r *cib.Resource, name, value string) {
 	for _, m := range r.Members {
-		eachWithin(m, func(x *cib.Resource) { cib.DeleteOption(x.Meta, cib.CanonicalMeta, name) })
+		eachWithin(m, func(x *cib.Resource) { meta.Delete(&doc.Config, x, name) })
 	}
-	setOwn(doc, r, name, value)
-}
-
-func setOwn(doc *cib.Document, r *cib.Resource, name, value string) {
-	cib.SetOption(&doc.Config, &r.Meta, cib.CanonicalMeta, r.ID+"-meta_attributes", name, value)
+	meta.Set(&doc.Config, r, name, value)
 }
 
 // hasOlderNames reports whether a document is for tools that look for the role names of before Pacemaker 3.

@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -20,11 +21,32 @@ func EndText(t time.Time) string {
 	return t.UTC().Format("2006-01-02 15:04:05Z")
 }
 
+// ErrAlreadyThere refuses a move with Request.MustMove.
+var ErrAlreadyThere error = admin.Failf("wrong-state", "the resource runs on that node already")
+
 func move(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
 	if r.Node == "" {
 		return nil, admin.Failf("bad-usage", "move needs a node")
 	}
-	return place(ctx, c, r, false)
+	there := !r.Promoted && runsOnlyOn(ctx, c, r.Names[0], r.Node)
+	if there && r.MustMove {
+		return nil, ErrAlreadyThere
+	}
+	out, err := place(ctx, c, r, false)
+	if err == nil && there {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("%s runs on %s already: nothing moves, and the constraint keeps it there", r.Names[0], out.Node))
+	}
+	return out, err
+}
+
+// runsOnlyOn reports whether a resource is known to run on a node and on no other. The change that follows reports errors.
+func runsOnlyOn(ctx context.Context, c admin.Cluster, id, node string) bool {
+	v, err := c.Read(ctx)
+	if err != nil {
+		return false
+	}
+	only, err := OnlyNode(v, id, "")
+	return err == nil && strings.EqualFold(only, node)
 }
 
 // ban keeps a resource off a node; without one, off the node that it runs on.
@@ -44,7 +66,7 @@ func ban(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
 
 // OnlyNode returns the node that runs a resource. If none does or several do, the error asks for the node with a purpose.
 func OnlyNode(v *admin.View, id, purpose string) (string, error) {
-	if _, err := admin.FindResource(v.Document, id); err != nil {
+	if _, err := configured(v.Document, id); err != nil {
 		return "", err
 	}
 	m, err := v.Model()
@@ -68,7 +90,7 @@ func place(ctx context.Context, c admin.Cluster, r *Request, ban bool) (*Result,
 	}
 	out := &Result{Resources: r.Names}
 	return out, c.Change(ctx, r.Message, client.Scope{}, func(doc *cib.Document) error {
-		if _, err := admin.FindResource(doc, id); err != nil {
+		if _, err := configured(doc, id); err != nil {
 			return err
 		}
 		if out.Node, err = nodeName(doc, r.Node); err != nil {
@@ -104,7 +126,7 @@ func clearMoves(ctx context.Context, c admin.Cluster, r *Request) (*Result, erro
 	}
 	out := &Result{Resources: r.Names, Node: r.Node}
 	return out, c.Change(ctx, r.Message, client.Scope{}, func(doc *cib.Document) error {
-		if _, err := admin.FindResource(doc, id); err != nil {
+		if _, err := configured(doc, id); err != nil {
 			return err
 		}
 		out.Constraints = nil

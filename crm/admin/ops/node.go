@@ -114,14 +114,15 @@ func fence(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
 func Fenceable(st *command.State, name string) error {
 	if !cib.IsTrue(cib.EffectiveProperty(st.Document, "fencing-enabled")) {
 		return admin.Failf("no-fencing", "%s cannot be fenced: fencing is off in this cluster", name).
-			Next("crm configure property fencing-enabled=true, with a device")
+			Next("crm configure property fencing-enabled=true, with a device").
+			NextByAPI("apply a definition with fencing-enabled=true and a fence device")
 	}
 	devices := false
 	cib.EachResource(&st.Document.Config, func(r, _ *cib.Resource) { devices = devices || strings.EqualFold(r.Class, "stonith") })
 	_, watched := command.Watchdog(st, name)
 	if _, relied := command.WatchdogTimeout(st.Document); !devices && (!relied || !watched) {
 		return admin.Failf("no-fencing", "%s cannot be fenced: no fence device is configured", name).
-			Next("crm configure primitive NAME stonith:AGENT ...")
+			Next("crm configure primitive NAME stonith:AGENT ...").NextByAPI("apply a definition with a fence device")
 	}
 	if x := st.Document.Status.Node(name); x != nil && x.Join == "down" && (st.Member(name) == nil || !st.Member(name).Online) {
 		return admin.Failf("wrong-state", "%s is off already, as the cluster knows it", name)

@@ -41,8 +41,8 @@ type Order struct {
 
 // Orders lists all orders.
 var Orders = []Order{
-	{Target: Resource, Name: "start", Verb: acl.ResourceStart, run: setMeta("target-role", "Started")},
-	{Target: Resource, Name: "stop", Verb: acl.ResourceStop, Weakens: true, run: setMeta("target-role", "Stopped")},
+	{Target: Resource, Name: "start", Verb: acl.ResourceStart, run: setRole("Started")},
+	{Target: Resource, Name: "stop", Verb: acl.ResourceStop, Weakens: true, run: setRole("Stopped")},
 	{Target: Resource, Name: "restart", Verb: acl.ResourceStop, TakesNode: true, run: restart},
 	{Target: Resource, Name: "promote", Verb: acl.ResourceStart, run: setPromotion("Promoted", "Master")},
 	{Target: Resource, Name: "demote", Verb: acl.ResourceStop, Weakens: true, run: setPromotion("Unpromoted", "Slave")},
@@ -87,6 +87,8 @@ type Request struct {
 	Until time.Time
 	// Promoted restricts move, ban and clear to the promoted role.
 	Promoted bool
+	// MustMove refuses a move to the node where the resource runs, with ErrAlreadyThere. Otherwise that binds it there.
+	MustMove bool
 	// Expired restricts clear to what has ended already; AnyMove has it remove a move also if that is to another node.
 	Expired, AnyMove bool
 	// Operation and IntervalMS restrict cleanup to the failures of one operation.
@@ -110,6 +112,8 @@ type Result struct {
 	Node string
 	// Constraints are the ids of those that were made or removed.
 	Constraints []string
+	// Warnings say why the order, though it is recorded, may not do what was meant.
+	Warnings []string
 }
 
 // Find returns the order of a name.

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,18 +13,16 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/meta"
 	"github.com/quorate/quorate/crm/policy/model"
 )
 
 // DefaultTimeout is how long a restart waits for the stop, and then for the start.
 const DefaultTimeout = 5 * time.Minute
 
-// pinTime is how long the constraints of a restart last, should nobody be left to remove them.
-const pinTime = time.Hour
-
-// stoppedForRestart is the target-role that a restart sets. Roles are read without regard to case, and a stop writes "Stopped". So the
-// restart can tell that somebody has stopped the resource meanwhile, and leaves it stopped.
-const stoppedForRestart = "stopped"
+// constraintMargin is how much longer than the waits of a restart its constraints last, should nobody be left to remove
+// them. It allows for clocks that differ.
+const constraintMargin = time.Minute
 
 // restarter has what a restart changes for a while, and what it expects.
 type restarter struct {
@@ -44,7 +43,8 @@ type restarter struct {
 }
 
 // restart stops resources, waits, and starts them. It succeeds only if all that ran was stopped and runs again. The
-// resources are released also when the stop takes too long, or ctx ends.
+// resources are released also when the stop takes too long, or ctx ends. If this process ends, the leader releases them
+// by the marks of package meta.
 func restart(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
 	v, err := c.Read(ctx)
 	if err != nil {
@@ -57,17 +57,20 @@ func restart(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) 
 	if err := s.prepare(v); err != nil {
 		return nil, err
 	}
-	err = s.change(ctx, s.stop)
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	err = s.changeAnyway(ctx, s.stop)
 	if admin.Code(err) == api.CodeDenied && len(s.pins) > 0 {
 		s.pins = nil // the user may stop and start, but not move
-		err = s.change(ctx, s.stop)
+		err = s.changeAnyway(ctx, s.stop)
 	}
 	if err != nil {
 		return nil, err
 	}
 	names := strings.Join(s.ids, " ")
 	stopped := s.await(ctx, s.checkStopped)
-	err = s.takeBack(ctx, func(doc *cib.Document) error {
+	err = s.changeAnyway(ctx, func(doc *cib.Document) error {
 		if stopped != nil {
 			removePlacements(doc, s.pins)
 		}
@@ -76,7 +79,8 @@ func restart(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) 
 	switch {
 	case err != nil:
 		failure := &admin.Error{Code: "still-stopped", Err: errors.Join(stopped, err)}
-		return nil, failure.Next("%s is still to be stopped: \"crm resource start %s\" lets it run again", names, names)
+		return nil, failure.Next("%s is still to be stopped: \"crm resource start %s\" lets it run again", names, names).
+			NextByAPI("%s is still to be stopped: the order start lets it run again", names)
 	case ctx.Err() != nil && stopped != nil:
 		return nil, admin.Failf("interrupted", "interrupted: %s may run again, as before", names)
 	case stopped != nil:
@@ -84,7 +88,7 @@ func restart(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) 
 	}
 	started := s.await(ctx, s.checkStarted)
 	if len(s.pins) > 0 {
-		err = s.takeBack(ctx, func(doc *cib.Document) error {
+		err = s.changeAnyway(ctx, func(doc *cib.Document) error {
 			removePlacements(doc, s.pins)
 			return nil
 		})
@@ -111,6 +115,9 @@ func (s *restarter) prepare(v *admin.View) error {
 		}
 	}
 	for _, x := range list {
+		if meta.Restarting(x) {
+			return admin.Failf("wrong-state", "%s is being restarted already", x.ID)
+		}
 		if role, _ := cib.Value(x.Meta, "target-role"); strings.EqualFold(role, "Stopped") {
 			return admin.Failf("wrong-state", "%s is stopped by its target-role: start it instead", x.ID)
 		}
@@ -143,16 +150,16 @@ func (s *restarter) add(doc *cib.Document, m *model.Cluster, id string) error {
 		return nil
 	}
 	top := primitives[0].Top(true)
-	end := EndText(time.Now().Add(pinTime))
+	stopped := time.Now().Add(s.limit() + constraintMargin)
 	moved := slices.ContainsFunc(doc.Config.Constraints, func(k cib.Constraint) bool {
 		p, ok := k.Placement()
 		return ok && p.Resource == top.ID && !p.Ban
 	})
 	switch cloned := top.Kind == cib.Clone || top.Kind == cib.Bundle; {
 	case cloned && node != "":
-		s.bans = append(s.bans, cib.Placement{Resource: top.ID, Node: node, Ban: true, End: end})
+		s.bans = append(s.bans, cib.Placement{Resource: top.ID, Node: node, Ban: true, End: EndText(stopped)})
 	case !cloned && !moved && len(nodes) == 1:
-		s.pins = append(s.pins, cib.Placement{Resource: top.ID, Node: nodes[0], End: end})
+		s.pins = append(s.pins, cib.Placement{Resource: top.ID, Node: nodes[0], End: EndText(stopped.Add(s.limit()))})
 	}
 	return nil
 }
@@ -182,16 +189,15 @@ func (s *restarter) count(m *model.Cluster, node string) map[string]int {
 	return counts
 }
 
-func (s *restarter) change(ctx context.Context, edit func(doc *cib.Document) error) error {
+// changeAnyway makes a change also when ctx ends: of one that is broken off, nobody knows whether it has to be taken back.
+func (s *restarter) changeAnyway(ctx context.Context, edit func(doc *cib.Document) error) error {
+	ctx, done := editor.TakingBack(ctx)
+	defer done()
 	return s.cluster.Change(ctx, s.request.Message, client.Scope{}, edit)
 }
 
-// takeBack makes a change also when ctx has ended.
-func (s *restarter) takeBack(ctx context.Context, edit func(doc *cib.Document) error) error {
-	ctx, done := editor.TakingBack(ctx)
-	defer done()
-	return s.change(ctx, edit)
-}
+// limit is how long the stop may take, and then the start.
+func (s *restarter) limit() time.Duration { return cmp.Or(s.request.Timeout, DefaultTimeout) }
 
 // stop has the resources stop. A member's own target-role overrides that of its group or clone, so it is changed, too.
 func (s *restarter) stop(doc *cib.Document) error {
@@ -210,8 +216,7 @@ func (s *restarter) stop(doc *cib.Document) error {
 		eachWithin(r, func(x *cib.Resource) {
 			role, has := cib.Value(x.Meta, "target-role")
 			if (has || x == r) && !strings.EqualFold(role, "Stopped") {
-				s.roles[x.ID] = role
-				setOwn(doc, x, "target-role", stoppedForRestart)
+				s.roles[x.ID] = meta.StopForRestart(&doc.Config, x, s.limit())
 			}
 		})
 	}
@@ -222,16 +227,8 @@ func (s *restarter) stop(doc *cib.Document) error {
 func (s *restarter) release(doc *cib.Document) error {
 	removePlacements(doc, s.bans)
 	cib.EachResource(&doc.Config, func(x, _ *cib.Resource) {
-		now, _ := cib.Value(x.Meta, "target-role")
-		switch role, changed := s.roles[x.ID]; {
-		case now != stoppedForRestart:
-		case role != "":
-			setOwn(doc, x, "target-role", role)
-		case changed:
-			cib.DeleteValue(x.Meta, "target-role")
-			x.Meta = slices.DeleteFunc(x.Meta, func(set cib.AttributeSet) bool {
-				return len(set.Pairs)+len(set.Rules) == 0 && set.IDRef == ""
-			})
+		if role, changed := s.roles[x.ID]; changed {
+			meta.Resume(&doc.Config, x, role)
 		}
 	})
 	return nil
@@ -248,7 +245,7 @@ func removePlacements(doc *cib.Document, list []cib.Placement) {
 // await waits for the resources alone, since another one that fails again and again would keep them down, and checks
 // what has come of it.
 func (s *restarter) await(ctx context.Context, check func(m *model.Cluster) error) error {
-	limit := DefaultTimeout
+	limit := s.limit()
 	if !s.deadline.IsZero() {
 		limit = time.Until(s.deadline)
 	}
@@ -293,5 +290,6 @@ func restartFailure(ids []string, what string) error {
 		return nil
 	}
 	slices.Sort(ids)
-	return admin.Failf("wrong-state", "%s %s", strings.Join(ids, ", "), what).Next("\"crm explain %s\" says why", ids[0])
+	return admin.Failf("wrong-state", "%s %s", strings.Join(ids, ", "), what).Next("\"crm explain %s\" says why", ids[0]).
+		NextByAPI("GET %s?resource=%s says why", api.PathExplain, ids[0])
 }

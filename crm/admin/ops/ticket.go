@@ -2,10 +2,14 @@ package ops
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -33,7 +37,54 @@ func changeTicket(ctx context.Context, c admin.Cluster, r *Request) (*Result, er
 	if len(names) > 0 && v.State != nil {
 		e = v.State.TicketEntry(&t, command.TicketUpdate{Names: names}, time.Now())
 	}
-	return &Result{}, c.Propose(ctx, e)
+	out := &Result{}
+	if r.Order != "delete" && (v.Local == nil || !v.Local.StatusOnly) {
+		out.Warnings = unusedTicket(v.Document, t.ID)
+	}
+	return out, c.Propose(ctx, e)
+}
+
+// unusedTicket warns of a ticket that no constraint names. It may be misspelt, and the one that was meant is then as it was.
+func unusedTicket(doc *cib.Document, name string) []string {
+	var used []string
+	for _, t := range Tickets(doc) {
+		if len(t.Constraints) > 0 {
+			used = append(used, t.Name)
+		}
+	}
+	if slices.Contains(used, name) {
+		return nil
+	}
+	text := fmt.Sprintf("no constraint uses the ticket %q, so no resource starts or stops", name)
+	if len(used) > 0 {
+		text += "; constraints use " + admin.Some(used)
+	}
+	return []string{text}
+}
+
+// Tickets lists the tickets that have a state or that a constraint names, sorted by name.
+func Tickets(doc *cib.Document) []api.Ticket {
+	byName := map[string]api.Ticket{}
+	for _, t := range doc.Status.Tickets {
+		out := api.Ticket{Name: t.ID, Granted: cib.IsTrue(t.Granted), Standby: cib.IsTrue(t.Standby), Attributes: map[string]string{}}
+		out.LastGranted, _ = strconv.ParseInt(t.LastGranted, 10, 64) // zero if it never was
+		for _, a := range t.Extra {
+			out.Attributes[a.Name] = a.Value
+		}
+		byName[t.ID] = out
+	}
+	for i := range doc.Config.Constraints {
+		if k := &doc.Config.Constraints[i]; k.Kind == cib.Ticket {
+			t := byName[k.Ticket]
+			t.Name, t.Constraints = k.Ticket, append(t.Constraints, k.ID)
+			byName[k.Ticket] = t
+		}
+	}
+	list := []api.Ticket{}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		list = append(list, byName[name])
+	}
+	return list
 }
 
 // ChangedTicket returns the state of a ticket after an order, and the names of the attributes that the order writes.

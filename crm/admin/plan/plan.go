@@ -124,7 +124,7 @@ func (p *Planner) problems(ctx context.Context, out *Plan, doc *cib.Document, fi
 func (p *Plan) Check(seen string, force bool) error {
 	if seen != "" && seen != p.ID {
 		return admin.Failf("plan-changed", "plan %s no longer holds: the cluster or the file has changed, and the plan is %s now", seen, p.ID).
-			Next("look at it again with \"crm plan\"")
+			Next("look at it again with \"crm plan\"").NextByAPI("POST %s makes the present plan", api.PathPlan)
 	}
 	if force || len(p.Errors) == 0 {
 		return nil
@@ -133,5 +133,6 @@ func (p *Plan) Check(seen string, force bool) error {
 	for _, text := range p.Errors {
 		errs = append(errs, errors.New(text))
 	}
-	return &admin.Error{Code: "invalid", Err: admin.Join(errs...), Hint: "nothing was changed: correct it, or force it with \"crm -F\""}
+	return &admin.Error{Code: "invalid", Err: admin.Join(errs...), Hint: "nothing was changed: correct it, or force it with \"crm -F\"",
+		APIHint: `nothing was changed: correct it, or send "force": true`}
 }

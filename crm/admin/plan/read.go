@@ -84,7 +84,8 @@ func Empty(name string) error {
 		name = "the standard input"
 	}
 	return admin.Failf("nothing-given", "%s defines nothing: nothing was changed", name).
-		Next("who wants to delete everything says so: \"crm configure erase\"")
+		Next("who wants to delete everything says so: \"crm configure erase\"").
+		NextByAPI(`send the whole configuration as "text"`)
 }
 
 // statements reads a configuration in the language of "crm configure".

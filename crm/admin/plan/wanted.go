@@ -18,6 +18,9 @@ func (p *Planner) AsWritten(ctx context.Context, now *editor.Snapshot, file *cib
 		file = KeepCluster(now, file)
 	}
 	want := Wanted(now, file)
+	if HasExtension(name, ".crm") {
+		want = inPresentOrder(now.Doc, want)
+	}
 	changes := cib.Diff(now.Doc, want)
 	var present []cib.Change
 	for _, c := range changes {
@@ -42,6 +45,20 @@ func (p *Planner) AsWritten(ctx context.Context, now *editor.Snapshot, file *cib
 		return ok && o.Equal(c.Object)
 	})
 	out, err := cib.Apply(cib.WithoutPositions(now.Doc), changes) // places are those of the file
+	if err != nil {
+		return want
+	}
+	return out
+}
+
+// inPresentOrder leaves the objects where they are, and puts new ones last. Statements cannot say the order, since
+// "crm configure show" sorts them; and it matters, since it breaks ties between resources.
+func inPresentOrder(now, want *cib.Document) *cib.Document {
+	changes := cib.Diff(now, want)
+	for i := range changes {
+		changes[i].Place, changes[i].After = cib.PlaceKeep, ""
+	}
+	out, err := cib.Apply(cib.WithoutPositions(now), changes)
 	if err != nil {
 		return want
 	}

@@ -152,6 +152,7 @@ func TestAccess_EachEndpoint(t *testing.T) {
 		api.PathCertificates: "GET: admin security auditor; POST: security", api.PathRevoke: "security", api.PathAudit: "security auditor", api.PathTrace: "admin",
 		api.PathToken2: "security", api.PathRun2: "admin", api.PathAlert2: "admin", api.PathResourceDo: "operator admin", api.PathNodeOrder: "operator admin",
 		api.PathTicketOrder: "admin", api.PathResults: "monitor reader operator fencer admin security auditor",
+		api.PathTickets: "monitor reader operator fencer admin security auditor",
 		api.PathVerdict: "monitor reader operator fencer admin security auditor", api.PathIncidents: "monitor reader operator fencer admin security auditor",
 		api.PathExplain: "reader operator admin security auditor", api.PathPlan: "reader operator admin security auditor",
 		api.PathApply: "", // the definition below removes the resources and the roles, which no one role may

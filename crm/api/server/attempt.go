@@ -44,7 +44,7 @@ func (s *Server) attempt(r *http.Request, p *acl.Policy, id acl.Identity) *acl.D
 			return nil
 		}
 		if o, err := ops.Find(q.Target, q.Order); err == nil {
-			out.Verb, out.Object = o.Verb, acl.Object{orderObject(q)}
+			out.Verb, out.Object = o.Verb, orderObject(q)
 		}
 	case api.PathPropose:
 		e, err := readEntry(r)

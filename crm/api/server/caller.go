@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,7 +104,7 @@ func adminReply(err error) (status int, reply api.Error, ok bool) {
 	if missing, ok := errors.AsType[*admin.NotFoundError](err); ok {
 		// Its own message names what there is, which the caller may have no right to see.
 		reply = api.Error{Code: api.CodeNotFound, Message: fmt.Sprintf("there is no %s %q", missing.Kind, missing.Name)}
-		if path := map[string]string{"resource": api.PathResources, "node": api.PathNodes}[missing.Kind]; path != "" {
+		if path := map[string]string{"resource": api.PathResources, "node": api.PathNodes, "ticket": api.PathTickets}[missing.Kind]; path != "" {
 			reply.Hint = "GET " + path + " lists them"
 		}
 		return http.StatusNotFound, reply, true
@@ -112,7 +113,7 @@ func adminReply(err error) (status int, reply api.Error, ok bool) {
 	if !ok {
 		return 0, reply, false
 	}
-	reply = api.Error{Message: err.Error(), Hint: refusal.Hint}
+	reply = api.Error{Message: err.Error(), Hint: cmp.Or(refusal.APIHint, refusal.Hint)}
 	switch refusal.Code {
 	case "bad-usage", "bad-value", "bad-text", "nothing-given":
 		status, reply.Code, reply.Message = http.StatusBadRequest, api.CodeBad, "bad request: "+reply.Message

@@ -15,11 +15,10 @@ import (
 
 // mayOrder refuses who has no right to an order before he learns whether there is such an object. What permissions for elements allow is
 // known only from the change.
-func (s *Server) mayOrder(r *http.Request, id acl.Identity, verb acl.Verb, name string) error {
+func (s *Server) mayOrder(r *http.Request, id acl.Identity, verb acl.Verb, object acl.Object) error {
 	p := s.policy(r.Context())
-	object := acl.Object{name}
-	if !strings.Contains(name, ":") {
-		object = acl.Within(p.Document, name)
+	if len(object) > 0 && !strings.Contains(object[0], ":") {
+		object = acl.Within(p.Document, object[0])
 	}
 	if _, err := p.Authorize(id, verb, object, nil); err != nil && !p.Reads(id) {
 		return s.denied(err, r.URL.Path)
@@ -41,6 +40,12 @@ func readOrder(r *http.Request) (*ops.Request, error) {
 		if (o.Order == "move" || o.Order == "ban") && o.Node == "" {
 			return nil, &badRequest{errors.New("node: move and ban need one")}
 		}
+		if o.All {
+			if o.Resource != "" || o.Order != "cleanup" && o.Order != "refresh" {
+				return nil, &badRequest{errors.New("all: it is for cleanup and refresh, in place of a resource")}
+			}
+			q.Names = nil
+		}
 		if o.Lifetime < 0 || o.Lifetime > maxLifetime {
 			return nil, &badRequest{fmt.Errorf("lifetime=%d: at least 0 and at most %d seconds", o.Lifetime, maxLifetime)}
 		}
@@ -60,19 +65,19 @@ func readOrder(r *http.Request) (*ops.Request, error) {
 		}
 		q.Target, q.Order, q.Names, q.Attributes = ops.Ticket, o.Order, []string{o.Ticket}, []cib.Attr{{Name: o.Attribute, Value: o.Value}}
 	}
-	q.Message = strings.TrimSpace(q.Order + " " + q.Names[0] + " " + strings.TrimSpace(q.Node+" "+reason))
+	q.Message = strings.TrimSpace(q.Order + " " + strings.Join(q.Names, " ") + " " + strings.TrimSpace(q.Node+" "+reason))
 	return q, nil
 }
 
 // maxLifetime bounds a move or a ban that ends, in seconds: ten years.
 const maxLifetime = 10 * 366 * 24 * 3600
 
-// orderObject is what an order is given to, as rights name it.
-func orderObject(q *ops.Request) string {
+// orderObject is what an order is given to, as rights name it. It is nil for all resources.
+func orderObject(q *ops.Request) acl.Object {
 	if q.Target == ops.Resource {
-		return q.Names[0]
+		return q.Names
 	}
-	return string(q.Target) + ":" + q.Names[0]
+	return acl.Object{string(q.Target) + ":" + q.Names[0]}
 }
 
 // order carries out an order in the caller's name.
@@ -89,8 +94,25 @@ func (s *Server) order(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 		return err
 	}
 	c := &callerCluster{s: s, id: id}
-	if _, err := ops.Do(r.Context(), c, *q); err != nil {
+	done, err := ops.Do(r.Context(), c, *q)
+	if err != nil {
 		return err
 	}
-	return write(w, r, api.ProposeReply{Index: c.index})
+	reply := api.OrderReply{Index: c.index}
+	if s.readsAll(r.Context(), id) { // warnings tell of the configuration
+		reply.Warnings = done.Warnings
+	}
+	return write(w, r, reply)
+}
+
+func (s *Server) tickets(w http.ResponseWriter, r *http.Request, id acl.Identity) error {
+	st, _, err := s.newest(r.Context())
+	if err != nil {
+		return err
+	}
+	doc := st.Document
+	if !s.readsAll(r.Context(), id) {
+		doc = &cib.Document{Status: doc.Status}
+	}
+	return write(w, r, ops.Tickets(doc))
 }

@@ -38,7 +38,7 @@ func (s *Server) public() map[string]handler {
 			}
 			return s.certify(w, r, id)
 		},
-		api.PathIncidents: s.incidents,
+		api.PathIncidents: s.incidents, api.PathTickets: s.tickets,
 
 		api.PathResults: s.results, api.PathVerdict: s.health, api.PathExplain: s.explain, api.PathPlan: s.plan, api.PathApply: s.apply,
 		api.PathAudit: s.records, api.PathTrace: s.traces, api.PathRevoke: s.revoke, api.PathResourceDo: s.order, api.PathNodeOrder: s.order, api.PathTicketOrder: s.order,

@@ -250,7 +250,7 @@ func (s *Server) authorize(e api.Endpoint, h handler) http.Handler {
 		}
 		sees, err := s.enter(r, id, e)
 		if err != nil {
-			s.reply(w, err)
+			s.reply(w, r, err)
 			return
 		}
 		if s.cfg.Entered != nil {
@@ -272,7 +272,7 @@ func (s *Server) authorize(e api.Endpoint, h handler) http.Handler {
 		}))
 		r.Body = http.MaxBytesReader(w, r.Body, api.MaxBody)
 		if err := h(w, r, id); err != nil {
-			s.reply(w, err)
+			s.reply(w, r, err)
 		}
 	})
 }
@@ -313,10 +313,18 @@ func (s *Server) denied(err error, endpoint string) error {
 }
 
 // reply turns an error into its answer.
-func (s *Server) reply(w http.ResponseWriter, err error) {
+func (s *Server) reply(w http.ResponseWriter, r *http.Request, err error) {
+	status, e := s.answerTo(err)
+	if strings.HasPrefix(r.URL.Path, "/v2/") {
+		e.Hint = hintForPrograms(e)
+	}
+	s.fail(w, status, e)
+}
+
+// answerTo returns the status and the body that an error is answered with.
+func (s *Server) answerTo(err error) (int, api.Error) {
 	if status, reply, ok := adminReply(err); ok {
-		s.fail(w, status, reply)
-		return
+		return status, reply
 	}
 	var denied *acl.DeniedError
 	var conflict *command.ConflictError
@@ -328,42 +336,41 @@ func (s *Server) reply(w http.ResponseWriter, err error) {
 	var busy *busyError
 	switch {
 	case errors.As(err, &busy):
-		s.fail(w, http.StatusTooManyRequests, api.Error{Code: api.CodeBusy, Message: err.Error(), Hint: busy.hint})
+		return http.StatusTooManyRequests, api.Error{Code: api.CodeBusy, Message: err.Error(), Hint: busy.hint}
 	case errors.As(err, &level):
-		s.fail(w, http.StatusConflict, api.Error{Code: api.CodeState, Message: err.Error()})
+		return http.StatusConflict, api.Error{Code: api.CodeState, Message: err.Error()}
 	case errors.As(err, &missing):
-		s.fail(w, http.StatusNotFound, api.Error{Code: api.CodeNotFound, Message: missing.Message, Hint: missing.Hint})
+		return http.StatusNotFound, api.Error{Code: api.CodeNotFound, Message: missing.Message, Hint: missing.Hint}
 	case errors.As(err, &gone):
-		s.fail(w, http.StatusNotFound, api.Error{Code: api.CodeNotFound, Message: err.Error(), Hint: `"crm revisions" lists them`})
+		return http.StatusNotFound, api.Error{Code: api.CodeNotFound, Message: err.Error(), Hint: `"crm revisions" lists them`}
 	case errors.As(err, &denied):
-		s.fail(w, http.StatusForbidden, api.Error{Code: api.CodeDenied, Message: err.Error(), Hint: `"crm acl explain" lists what you may do`})
+		return http.StatusForbidden, api.Error{Code: api.CodeDenied, Message: err.Error(), Hint: `"crm acl explain" lists what you may do`}
 	case errors.As(err, &bad):
-		s.fail(w, http.StatusBadRequest, api.Error{Code: api.CodeBad, Message: err.Error()})
+		return http.StatusBadRequest, api.Error{Code: api.CodeBad, Message: err.Error()}
 	case errors.As(err, &conflict):
-		s.fail(w, http.StatusConflict, api.Error{Code: api.CodeConflict, Message: err.Error()})
+		return http.StatusConflict, api.Error{Code: api.CodeConflict, Message: err.Error()}
 	case errors.As(err, &state):
-		s.fail(w, http.StatusConflict, api.Error{Code: api.CodeState, Message: state.Message, Hint: state.Hint})
+		return http.StatusConflict, api.Error{Code: api.CodeState, Message: state.Message, Hint: state.Hint}
 	case errors.Is(err, ErrNoQuorum):
-		s.fail(w, http.StatusServiceUnavailable, api.Error{Code: api.CodeNoQuorum, Message: err.Error(),
-			Hint: `look at "crm cluster status": are enough nodes up and connected?`})
+		return http.StatusServiceUnavailable, api.Error{Code: api.CodeNoQuorum, Message: err.Error(),
+			Hint: `look at "crm cluster status": are enough nodes up and connected?`}
 	case errors.Is(err, ErrUnknown):
-		s.fail(w, http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown, Message: err.Error(), Hint: `look at "crm cluster status", then at the configuration`})
+		return http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown, Message: err.Error(), Hint: `look at "crm cluster status", then at the configuration`}
 	case errors.Is(err, context.DeadlineExceeded):
-		s.fail(w, http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown,
-			Message: "no answer in time; a change may still take effect", Hint: `look at "crm cluster status", then at the configuration`})
+		return http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown,
+			Message: "no answer in time; a change may still take effect", Hint: `look at "crm cluster status", then at the configuration`}
 	case errors.Is(err, context.Canceled): // the client has gone, or the daemon ends; without an answer net/http would say 200
-		s.fail(w, http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown,
-			Message: "the daemon of this node ended before it had an answer; a change may still take effect", Hint: `look at "crm cluster status", then at the configuration`})
+		return http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown,
+			Message: "the daemon of this node ended before it had an answer; a change may still take effect", Hint: `look at "crm cluster status", then at the configuration`}
 	default:
 		var refused *RefusedError
 		var cut *command.CutOffError
 		var unsupported *verify.UnsupportedError
 		if errors.As(err, &refused) || errors.As(err, &cut) || errors.As(err, &unsupported) {
-			s.fail(w, http.StatusUnprocessableEntity, api.Error{Code: api.CodeRefused, Message: err.Error()})
-			return
+			return http.StatusUnprocessableEntity, api.Error{Code: api.CodeRefused, Message: err.Error()}
 		}
 		s.cfg.Logger.Error("request failed", "error", err)
-		s.fail(w, http.StatusInternalServerError, api.Error{Code: api.CodeInternal, Message: err.Error()})
+		return http.StatusInternalServerError, api.Error{Code: api.CodeInternal, Message: err.Error()}
 	}
 }
 

@@ -22,10 +22,18 @@ func localTime(seconds int64) string {
 	return time.Unix(seconds, 0).Format("Mon Jan _2 15:04:05 2006")
 }
 
-// place makes the constraint of --move or --ban.
-func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
+// refuseInstance refuses the name of one instance of an anonymous clone, where the command would act on all of them.
+func (o *resourceOptions) refuseInstance(r *model.Resource) error {
 	if strings.Contains(o.id, ":") && !r.Unique {
 		return failedOperation(exitInvalid, "Cannot operate on clone resource instance '%s'", o.id)
+	}
+	return nil
+}
+
+// place makes the constraint of --move or --ban.
+func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
+	if err := o.refuseInstance(r); err != nil {
+		return err
 	}
 	end, err := o.constraintEnd()
 	if err != nil {
@@ -41,11 +49,11 @@ func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
 	if o.what == "ban" || o.node == "" {
 		return o.banFrom(c, r, from, end)
 	}
-	if slices.Equal(places, []string{o.node}) && !o.force && !o.promoted {
+	// The move comes before the ban, which alone would send the resource to any node.
+	_, err = c.order(o.request(r, ops.Request{Order: "move", Node: o.node, Until: end, MustMove: !o.force, Message: o.message() + " to " + o.node}))
+	if errors.Is(err, ops.ErrAlreadyThere) {
 		return coded(exitExists, "%s is on %s already", o.id, o.node)
 	}
-	// The move comes before the ban, which alone would send the resource to any node.
-	_, err = c.order(o.request(r, ops.Request{Order: "move", Node: o.node, Until: end, Message: o.message() + " to " + o.node}))
 	if err != nil || from == o.node {
 		return err
 	}
@@ -118,6 +126,9 @@ func (o *resourceOptions) constraintEnd() (time.Time, error) {
 
 // clear takes back what --move and --ban did.
 func (o *resourceOptions) clear(c *cluster, r *model.Resource) error {
+	if err := o.refuseInstance(r); err != nil {
+		return err
+	}
 	done, err := c.order(o.request(r, ops.Request{Order: "clear", Node: o.node, Expired: o.expired, AnyMove: o.force}))
 	if errors.Is(err, errNotSet) {
 		return nil // what the cluster makes of a bundle has no constraints
@@ -170,6 +181,9 @@ func (o *resourceOptions) cleanup(c *cluster, v *model.Cluster, r *model.Resourc
 		r = o.top(r)
 	}
 	q := o.request(r, ops.Request{Order: o.what, Node: o.node, Operation: o.operation})
+	if r != nil && r.Unique && r.ID == o.id {
+		q.Names = []string{o.id} // one instance, with --force
+	}
 	var err error
 	if q.IntervalMS, err = parseInterval(o.interval); err != nil {
 		return coded(exitUsage, "--interval: %w", err)
@@ -239,6 +253,9 @@ func (c *cluster) waitIdle(limit time.Duration) error {
 
 // restart stops a resource, waits, and starts it again. With a node, of a clone only the instances there are restarted.
 func (o *resourceOptions) restart(c *cluster, r *model.Resource) error {
+	if err := o.refuseInstance(r); err != nil {
+		return err
+	}
 	switch places := activeOn(r, false); {
 	case len(places) == 0:
 		return coded(exitNoSuch, "%s is not running anywhere and so cannot be restarted", o.id)

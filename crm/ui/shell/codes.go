@@ -72,7 +72,7 @@ var errorCodes = []errorCode{
 	{"still-active", "The resource runs, and the command is for one that does not.", "`crm -w resource stop` waits until it has stopped.",
 		[]string{"stop it first (crm -w resource stop %s), or delete --force", "crm resource stop %s", `nothing was started; stop what runs with "crm maintenance action RESOURCE stop NODE"`,
 			"a resource may still be active on %s: the test ends here, so that nothing runs twice"}},
-	{"still-stopped", "A restart was interrupted between the stop and the start.", "", nil},
+	{"still-stopped", "A restart was interrupted between the stop and the start.", "The leader starts the resource 15 s after the stop is over, unless it runs an earlier release.", nil},
 	{"which-node", "The command needs a node, or the nodes that you named are not the right ones.", "`crm node show` lists them.",
 		[]string{"name one node", `name one of these nodes, or say "ssh" for all of them`, "crm resource move %s NODE", "the nodes that are online are %s", "--node NAME says which of them this machine becomes"}},
 	{"no-node", "No node is there that could do it.", "", []string{`look at "crm status"`, "crm node attribute NODE set %s %s"}},

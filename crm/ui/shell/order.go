@@ -33,7 +33,13 @@ func (s *Shell) give(c *call, r ops.Request) (*ops.Result, error) {
 		_, err = s.live() // it knows of shadows
 		return nil, err
 	}
-	return done, explain(err)
+	if err != nil {
+		return done, explain(err)
+	}
+	for _, text := range done.Warnings {
+		s.warn("%s", text)
+	}
+	return done, nil
 }
 
 // order is give, and with --wait waits for what comes of it.

@@ -28,7 +28,7 @@ func resourceLevel() *level {
 		{name: "status", json: true, aliases: []string{"show", "list", "st"}, args: "[RESOURCE ...]", example: "crm resource status web", help: "show all resources, or the nodes that run the named ones", run: (*Shell).cmdResourceStatus},
 		{name: "start", args: "RESOURCE ...", example: "crm resource start web", help: "let resources run", run: (*Shell).cmdTargetRole},
 		{name: "stop", args: "RESOURCE ...", example: "crm resource stop web", help: "stop resources", run: (*Shell).cmdTargetRole},
-		{name: "restart", args: "RESOURCE ...", example: "crm resource restart web", help: "stop resources, wait, and start them", run: (*Shell).cmdResourceRestart},
+		{name: "restart", args: "RESOURCE ... [--node NODE]", example: "crm resource restart web", help: "stop resources, wait, and start them; with a node, of a clone only the instances there", run: (*Shell).cmdResourceRestart},
 		{name: "promote", args: "RESOURCE", example: "crm resource promote db-clone", help: "let a promotable clone have promoted instances", run: (*Shell).cmdTargetRole},
 		{name: "demote", args: "RESOURCE", example: "crm resource demote db-clone", help: "keep all instances of a promotable clone unpromoted", run: (*Shell).cmdTargetRole},
 		{name: "move", aliases: []string{"migrate"}, args: "RESOURCE [NODE] [--for TIME] [force]", example: "crm resource move web beta --for 1h", help: "run a resource on another node, until \"clear\"", run: (*Shell).cmdMove},
@@ -95,7 +95,23 @@ func (s *Shell) cmdTargetRole(c *call) error {
 }
 
 func (s *Shell) cmdResourceRestart(c *call) error {
-	if err := c.want(1, -1); err != nil {
+	r := ops.Request{Target: ops.Resource}
+	for i := 0; i < len(c.args); i++ {
+		name, node, has := strings.Cut(c.args[i], "=")
+		if name != "--node" {
+			r.Names = append(r.Names, c.args[i])
+			continue
+		}
+		if !has && i+1 < len(c.args) {
+			i++
+			node = c.args[i]
+		}
+		if node == "" || r.Node != "" {
+			return c.usage("--node needs the name of one node")
+		}
+		r.Node = node
+	}
+	if err := (&call{cmd: c.cmd, args: r.Names}).want(1, -1); err != nil {
 		return err
 	}
 	if _, err := s.live(); err != nil {
@@ -105,7 +121,7 @@ func (s *Shell) cmdResourceRestart(c *call) error {
 	var end func()
 	until.ctx, end = editor.UntilInterrupted(c.ctx)
 	defer end()
-	_, err := s.give(&until, ops.Request{Target: ops.Resource, Names: c.args})
+	_, err := s.give(&until, r)
 	return err
 }
 

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,6 +31,8 @@ type action struct {
 	Promoted bool `json:"promoted,omitempty"`
 	// Lifetime is that of a move or a ban in seconds. Zero means until it is cleared.
 	Lifetime uint32 `json:"lifetime,omitempty"`
+	// All has cleanup and refresh mean all resources. On is then empty.
+	All bool `json:"all,omitempty"`
 }
 
 // preview says how the page shows what an order would do, where trying it on a draft does not tell. %s is the name.
@@ -65,13 +68,18 @@ func (a *action) request() ops.Request {
 			r.Target = ops.Node
 		}
 	}
+	if a.All {
+		r.Names = nil
+	}
 	if a.Lifetime > 0 {
 		r.Until = time.Now().Add(time.Duration(a.Lifetime) * time.Second)
 	}
 	return r
 }
 
-func fill(text string, a *action) string { return strings.ReplaceAll(text, "%s", a.On) }
+func fill(text string, a *action) string {
+	return strings.ReplaceAll(text, "%s", cmp.Or(a.On, "all resources"))
+}
 
 func readAction(r *http.Request) (*action, *ops.Order, error) {
 	a := new(action)
@@ -91,7 +99,10 @@ func readAction(r *http.Request) (*action, *ops.Order, error) {
 			return nil, nil, fmt.Errorf("%q is no name", name)
 		}
 	}
-	if a.On == "" || a.Node == "" && a.Do == "move" {
+	if a.All && a.On != "" {
+		return nil, nil, errors.New("an order is for all resources or for one")
+	}
+	if a.On == "" && !a.All || a.Node == "" && a.Do == "move" {
 		return nil, nil, errors.New("a name is missing")
 	}
 	return a, order, nil
@@ -135,7 +146,7 @@ func (s *Server) plan(r *http.Request) (any, error) {
 		}
 		return reply, nil
 	}
-	then, err := after(r.Context(), a, v)
+	then, warnings, err := after(r.Context(), a, v)
 	if err != nil {
 		return nil, err
 	}
@@ -144,8 +155,9 @@ func (s *Server) plan(r *http.Request) (any, error) {
 		return nil, err
 	}
 	reply.Does = policy.SummaryText(effect.Summary)
+	reply.Warnings = warnings
 	if order.Weakens {
-		reply.Warnings = effect.Weakens
+		reply.Warnings = append(reply.Warnings, effect.Weakens...)
 	}
 	for i := range effect.Interrupted {
 		x := &effect.Interrupted[i]
@@ -162,17 +174,20 @@ func (s *Server) plan(r *http.Request) (any, error) {
 	return reply, nil
 }
 
-// after returns the cluster as it would be after an action.
-func after(ctx context.Context, a *action, v *admin.View) (*admin.View, error) {
+// after returns the cluster as it would be after an action, and the warnings of the order.
+func after(ctx context.Context, a *action, v *admin.View) (*admin.View, []string, error) {
 	if change := previews[a.Do].whatIf; change != "" {
 		in, err := explain.WhatIf(v.Input(time.Now()), fill(change, a))
 		then := *v
 		then.Document = in.Document
-		return &then, err
+		return &then, nil, err
 	}
 	draft := &admin.Draft{View: v}
-	_, err := ops.Do(ctx, draft, a.request())
-	return draft.View, err
+	done, err := ops.Do(ctx, draft, a.request())
+	if err != nil {
+		return nil, nil, err
+	}
+	return draft.View, done.Warnings, nil
 }
 
 func (s *Server) do(r *http.Request) (any, error) {
@@ -180,8 +195,13 @@ func (s *Server) do(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = ops.Do(r.Context(), admin.Connect(s.client), a.request())
-	return struct{}{}, err
+	done, err := ops.Do(r.Context(), admin.Connect(s.client), a.request())
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		Warnings []string `json:"warnings,omitempty"`
+	}{done.Warnings}, nil
 }
 
 // errStatusOnly refuses what needs the configuration to who may see the state alone: what he gets of it would mislead.
