@@ -51,6 +51,23 @@ func AddOwnProperties(c *cib.Configuration, s *command.State) {
 	}
 }
 
+// RemoveOwnProperties takes back what AddOwnProperties added, from a configuration that is to be stored in place of was.
+func RemoveOwnProperties(c, was *cib.Configuration, s *command.State) {
+	own := OwnProperties(s)
+	onlyShown := func(p cib.NVPair) bool {
+		_, stored := cib.Value(was.Properties, p.Name)
+		return IsOwnProperty(p.Name) || !stored && slices.Contains(own, cib.Attr{Name: p.Name, Value: p.Value})
+	}
+	c.Properties = cib.CloneSets(c.Properties)
+	for i := range c.Properties {
+		c.Properties[i].Pairs = slices.DeleteFunc(c.Properties[i].Pairs, onlyShown)
+	}
+	c.Properties = slices.DeleteFunc(c.Properties, func(set cib.AttributeSet) bool {
+		stored := slices.ContainsFunc(was.Properties, func(x cib.AttributeSet) bool { return x.ID == set.ID })
+		return set.ID == cib.BootstrapSet && !stored && len(set.Pairs)+len(set.Rules) == 0
+	})
+}
+
 // OwnProperties are the cluster properties that the cluster sets by itself.
 func OwnProperties(s *command.State) []cib.Attr {
 	return []cib.Attr{

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/cib/cibtoml"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/status"
 )
 
 // AsWritten is Wanted for a file with people's text: an object that says what the present one says in that form is no
@@ -18,6 +19,9 @@ func (p *Planner) AsWritten(ctx context.Context, now *editor.Snapshot, file *cib
 		file = KeepCluster(now, file)
 	}
 	want := Wanted(now, file)
+	if now.State != nil && HasExtension(name, ".xml") {
+		status.RemoveOwnProperties(&want.Config, &now.Doc.Config, now.State)
+	}
 	if HasExtension(name, ".crm") {
 		want = inPresentOrder(now.Doc, want)
 	}

@@ -1,4 +1,4 @@
-// Package upgrade checks the steps of a rolling upgrade: in which order the nodes are taken, what happens while one is
+// Package upgrade checks and takes the steps of a rolling upgrade: in which order the nodes are taken, what happens while one is
 // down, and when the feature level may be raised.
 package upgrade
 

@@ -120,22 +120,9 @@ func (c *cluster) keepOwn(was, now *cib.Configuration) {
 		}
 		n.Links, n.Witness, n.Voter = was.Nodes[at].Links, was.Nodes[at].Witness, was.Nodes[at].Voter
 	}
-	if c.state == nil {
-		return
+	if c.state != nil {
+		status.RemoveOwnProperties(now, was, c.state)
 	}
-	own := status.OwnProperties(c.state)
-	onlyShown := func(p cib.NVPair) bool {
-		_, stored := cib.Value(was.Properties, p.Name)
-		return status.IsOwnProperty(p.Name) || !stored && slices.Contains(own, cib.Attr{Name: p.Name, Value: p.Value})
-	}
-	now.Properties = cib.CloneSets(now.Properties)
-	for i := range now.Properties {
-		now.Properties[i].Pairs = slices.DeleteFunc(now.Properties[i].Pairs, onlyShown)
-	}
-	now.Properties = slices.DeleteFunc(now.Properties, func(set cib.AttributeSet) bool {
-		stored := slices.ContainsFunc(was.Properties, func(s cib.AttributeSet) bool { return s.ID == set.ID })
-		return set.ID == cib.BootstrapSet && !stored && len(set.Pairs)+len(set.Rules) == 0
-	})
 }
 
 // liveCIB returns the document of the running cluster, or of the file that the tools work on, as XML.

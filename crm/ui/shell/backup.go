@@ -18,9 +18,9 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/sealed"
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/backup"
 	"github.com/quorate/quorate/crm/admin/plan"
-	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 )
@@ -327,21 +327,12 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 	if err != nil {
 		return explain(err)
 	}
+	r := s.restorer(cl, b, t)
 	if o.settings {
-		if l.ClusterID != "" {
-			return failf("wrong-state", "--settings is for a machine that is to join, and this one is %s in a cluster", l.Node)
-		}
-		if _, err := backupNode(o, t); err != nil {
-			return err
-		}
-		return s.restoreSettings(c, cl, b, o.node)
+		return explain(r.Settings(c.ctx, l, o.node))
 	}
 	if l.ClusterID == "" {
-		if err := s.refound(c, cl, o, b, t); err != nil {
-			return err
-		}
-		defer s.sayData(o, b, name)
-		return s.putSecrets(c, cl, b)
+		return s.refound(c, r, o, name)
 	}
 	base, err := s.load(c.ctx)
 	if err != nil {
@@ -354,7 +345,7 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 	if o.message == "" {
 		o.message = "crm backup restore " + p.Source
 	}
-	o.before = func() error { return s.putSecrets(c, cl, b) } // else what refers to them fails
+	o.before = func() error { return explain(r.Secrets(c.ctx)) } // else what refers to them fails
 	if err := s.carryOut(c, p, &o.planOptions, "crm backup restore "+strings.Join(c.args, " ")); err != nil {
 		return err
 	}
@@ -362,102 +353,49 @@ func (s *Shell) cmdBackupRestore(c *call) error {
 		return err // a person said no
 	}
 	defer s.sayData(o, b, name)
-	return s.putSecrets(c, cl, b)
+	return explain(r.Secrets(c.ctx))
 }
 
-// refound makes the cluster of a backup on this machine.
-func (s *Shell) refound(c *call, cl *client.Client, o *backupOptions, b *backup.Content, t *backup.Trial) error {
-	j := &o.joining
-	node, err := backupNode(o, t)
+// restorer brings a backup back on this machine, and prints what is back.
+func (s *Shell) restorer(cl *client.Client, b *backup.Content, t *backup.Trial) *backup.Restorer {
+	return &backup.Restorer{Machine: s.machine(), Client: cl, Content: b, Trial: t, StoreReport: s.storeReport,
+		RestartDaemon: func(ctx context.Context) error { return s.startAnew(ctx, cl) },
+		Restored:      func(what string) { s.printf("%s is back.\n", what) }}
+}
+
+// refound asks whether the old cluster is off, and makes that of the backup in the file on this machine.
+func (s *Shell) refound(c *call, r *backup.Restorer, o *backupOptions, file string) error {
+	b, t := r.Content, r.Trial
+	node, err := t.Node(o.node)
 	if err != nil {
-		return err
-	}
-	if len(j.links) == 0 {
-		for _, link := range node.Links {
-			j.links = append(j.links, api.Link{Name: link.Link, Address: link.Address})
-		}
+		return explain(err)
 	}
 	if !o.yes && !s.opts.force {
-		question := fmt.Sprintf("Services of %s start on this machine at once. Is the old cluster off?", b.Cluster)
 		if !s.cfg.Terminal {
 			return hint(errors.New("services start on this machine at once, and what is left of the old cluster must be off: nobody is there to say so"), "--yes says it")
 		}
-		if !s.confirm(question) {
+		if !s.confirm(fmt.Sprintf("Services of %s start on this machine at once. Is the old cluster off?", b.Cluster)) {
 			return nil
 		}
 	}
-	configuration, confined, err := t.Confined(b)
+	confined, err := r.Found(c.ctx, node, o.links)
 	if err != nil {
-		return err
-	}
-	if err := s.restoreSettings(c, cl, b, j.node); err != nil {
-		return err
-	}
-	first := api.InitRequest{Cluster: b.Cluster, Node: j.node, Links: j.links, Witness: node.Witness, Config: configuration}
-	for _, sec := range b.Secrets {
-		if len(sec.Nodes) == 0 {
-			first.Secrets = append(first.Secrets, api.InitSecret{Name: sec.Name, Value: sec.Value})
-		}
-	}
-	if err := cl.Init(c.ctx, first); err != nil {
-		if len(b.Etc) > 0 {
-			s.warn("the files of the backup stay in %s, secrets included; the same command can be given again", s.folder("etc"))
-		}
 		return explain(err)
 	}
-	for _, sec := range first.Secrets {
-		s.printf("Secret %s is back.\n", sec.Name)
-	}
-	s.printf("Cluster %s is back, with %s as its first node.\n", b.Cluster, j.node)
+	s.printf("Cluster %s is back, with %s as its first node.\n", b.Cluster, node.Name)
 	if len(confined) > 0 {
 		s.printf("These start only where their profile is, by the meta-attribute %s: %s\n", cib.ProfileMeta, strings.Join(confined, " "))
 	}
 	for _, other := range t.Nodes {
-		if other != j.node {
+		if other != node.Name {
 			s.printf("For %s, here:\n  crm cluster token create %[1]s\n", other)
 			s.printf("and there, with the backup and its key:\n  crm backup restore --settings --identity KEYFILE --node %s %s\n  crm cluster join TOKEN %s\n",
 				other, filepath.Base(o.planOptions.rest[0]), t.JoinOptions(other))
 		}
 	}
 	s.printf("Not in the backup:\n  %s\n", strings.Join(t.NotIn(b), "\n  "))
-	return nil
-}
-
-// backupNode finds the node of a backup that this machine becomes: the one that is named, or that of its host name.
-func backupNode(o *backupOptions, t *backup.Trial) (*cib.Node, error) {
-	if o.node == "" {
-		host, err := os.Hostname()
-		if err != nil {
-			return nil, err
-		}
-		o.node, _, _ = strings.Cut(host, ".")
-	}
-	if n := t.Document.Config.Node(o.node); n != nil {
-		return n, nil
-	}
-	return nil, hint(fmt.Errorf("the backup has no node %s; its nodes are %s", o.node, strings.Join(t.Nodes, ", ")), "--node NAME says which of them this machine becomes")
-}
-
-// restoreSettings brings back the files of a node, and has the daemon run with them.
-func (s *Shell) restoreSettings(c *call, cl *client.Client, b *backup.Content, node string) error {
-	for _, r := range b.Tested { // else require-tested would keep the services from starting
-		if err := s.storeReport(r); err != nil {
-			return err
-		}
-	}
-	written, err := s.machine().RestoreFiles(b, node)
-	for _, path := range written {
-		s.printf("%s is back.\n", path)
-	}
-	if err != nil {
-		return err
-	}
-	if slices.Contains(written, filepath.Join(s.folder("etc"), "quorated.toml")) { // it says where agents and secrets are, without which services fail
-		if err := s.startAnew(c.ctx, cl); err != nil {
-			return hint(fmt.Errorf("quorated runs without the settings that are back in quorated.toml: %w", err), "start quorated anew, then give the same command again")
-		}
-	}
-	return nil
+	defer s.sayData(o, b, file)
+	return explain(r.Secrets(c.ctx))
 }
 
 // startAnew has the service manager start the daemon of this machine again, and waits until it answers.
@@ -470,16 +408,7 @@ func (s *Shell) startAnew(ctx context.Context, cl *client.Client) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, apiTime)
 	defer cancel()
-	return poll(ctx, func() (bool, error) { _, err := cl.Local(ctx); return err == nil, nil })
-}
-
-// putSecrets stores the secrets of a backup that the cluster does not have.
-func (s *Shell) putSecrets(c *call, cl *client.Client, b *backup.Content) error {
-	stored, err := s.machine().RestoreSecrets(c.ctx, cl, b)
-	for _, name := range stored {
-		s.printf("Secret %s is back.\n", name)
-	}
-	return explain(err)
+	return admin.Poll(ctx, func() (bool, error) { _, err := cl.Local(ctx); return err == nil, nil })
 }
 
 // machine is this node, for backups.

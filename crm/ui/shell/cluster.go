@@ -1,7 +1,6 @@
 package shell
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +9,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/health"
+	"github.com/quorate/quorate/crm/admin/member"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
-	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -140,7 +140,7 @@ func (s *Shell) cmdJoin(c *call) error {
 	}
 	s.printf("%s has joined the cluster.\n", j.node)
 	// Whoever looks next wants to see the cluster, and not a node that has heard nothing yet.
-	if err := awaitQuorum(c.ctx, cl, joinTime); err != nil {
+	if err := member.AwaitQuorum(c.ctx, cl, joinTime); err != nil {
 		s.warn("it is not in touch with the others yet: %v", err)
 	}
 	return nil
@@ -258,34 +258,14 @@ func (s *Shell) cmdStop(c *call) error {
 	return nil
 }
 
-// pollTime is how often a state is asked for that no request waits for.
-const pollTime = 50 * time.Millisecond
-
 // waitGone waits until the daemon no longer answers.
 func (s *Shell) waitGone(ctx context.Context, cl *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTime)
 	defer cancel()
-	return poll(ctx, func() (bool, error) {
+	return admin.Poll(ctx, func() (bool, error) {
 		_, err := cl.Local(ctx)
 		return errors.Is(err, client.ErrNotRunning), nil
 	})
-}
-
-// poll asks again until done or the context ends.
-func poll(ctx context.Context, f func() (done bool, err error)) error {
-	tick := time.NewTicker(pollTime)
-	defer tick.Stop()
-	for {
-		done, err := f()
-		if done || err != nil {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
-	}
 }
 
 func (s *Shell) cmdRestart(c *call) error {
@@ -388,38 +368,10 @@ func (s *Shell) cmdHealth(c *call) error {
 	if err != nil {
 		return err
 	}
-	var bad []error
 	if l.ClusterID == "" && l.Cluster == "" {
 		return failf("no-cluster", "this node is in no cluster")
 	}
-	if !l.Quorate {
-		bad = append(bad, failf("no-quorum", "there is no quorum, so nothing is started or promoted: %s", l.Waits))
-	}
-	if l.Leader == "" {
-		bad = append(bad, failf("no-quorum", "there is no leader"))
-	}
-	for _, p := range l.Peers {
-		if p.State == "left" {
-			bad = append(bad, failf("unhealthy", "node %s has left in order and is stopped", p.Node))
-			continue
-		}
-		if p.State != "reachable" {
-			bad = append(bad, failf("unhealthy", "node %s is %s", p.Node, p.State))
-			continue
-		}
-		for _, k := range p.Links {
-			if k.State != "up" {
-				bad = append(bad, failf("unhealthy", "link %s to %s (%s) is %s", k.Link, p.Node, k.Address, k.State))
-			}
-		}
-	}
-	for _, w := range l.Warnings {
-		bad = append(bad, errors.New(w))
-	}
-	if l.Decision != "" {
-		bad = append(bad, failf("unhealthy", "the last decision failed: %s", l.Decision))
-	}
-	return s.reportHealth(c, l, bad)
+	return s.reportHealth(c, l, health.NodeFaults(l))
 }
 
 // authorityText says where the key of the cluster's authority is.
@@ -475,7 +427,7 @@ func (s *Shell) cmdRemove(c *call) error {
 
 // removeMember removes a node for good, and says which there are when there is none of that name.
 func (s *Shell) removeMember(ctx context.Context, cl *client.Client, name string) error {
-	_, err := cl.Propose(ctx, &command.Entry{Kind: command.KindMemberRemove, MemberRemove: &command.MemberRemove{Name: name}})
+	err := member.Remove(ctx, cl, name)
 	if err == nil {
 		return nil
 	}
@@ -499,26 +451,9 @@ func (s *Shell) cmdRecover(c *call) error {
 	if !s.sure(fmt.Sprintf("Is each of these really off: %s? What only they know is lost, and their resources start here at once", names)) {
 		return nil
 	}
-	reply, err := cl.Recover(c.ctx, api.RecoverRequest{Dead: c.args})
-	if err != nil {
+	removed, err := member.Recover(c.ctx, cl, c.args)
+	if err != nil || !removed {
 		return explain(err)
-	}
-	if !reply.Remove {
-		return nil
-	}
-	// They could go on with what they have stored. Once they are removed they are refused, and end.
-	ctx, cancel := context.WithTimeout(c.ctx, apiTime)
-	defer cancel()
-	for _, name := range c.args {
-		var last error
-		err := poll(ctx, func() (bool, error) { // refused until the cluster has recorded that the node is off
-			_, last = cl.Propose(ctx, &command.Entry{Kind: command.KindMemberRemove, MemberRemove: &command.MemberRemove{Name: name}})
-			return last == nil, nil
-		})
-		if err != nil {
-			err = cmp.Or(last, err)
-			return fmt.Errorf("this node continues, but %s is not removed: %w; do it with: crm cluster remove %[1]s", name, explain(err))
-		}
 	}
 	s.printf("%s: removed from the cluster. Such a machine is notified when it is started again; then join it with a new token.\n", names)
 	return nil
@@ -535,34 +470,12 @@ func (s *Shell) cmdLeave(c *call) error {
 	if !s.sure("Remove this node from the cluster for good?") {
 		return nil
 	}
-	_, err = cl.Propose(c.ctx, &command.Entry{Kind: command.KindMemberRemove, MemberRemove: &command.MemberRemove{Name: l.Node}})
-	var refused *client.Error
-	switch {
-	case err == nil:
-		err = cl.Stop(c.ctx)
-	case errors.As(err, &refused) && refused.Reply.Code == api.CodeRefused && len(l.Peers) == 0:
-		return fmt.Errorf("%w; to give the cluster up, stop it with \"crm cluster stop\", and empty its state folder, /var/lib/quorate", err)
-	case refused != nil && refused.Reply.Code == api.CodeRefused:
+	if err := member.Leave(c.ctx, cl, l); err != nil {
 		return explain(err)
-	}
-	// The daemon ends by itself when it sees or hears of its removal, so either request may find it gone.
-	if err != nil {
-		ctx, cancel := context.WithTimeout(c.ctx, leaveTime)
-		defer cancel()
-		out := func() (bool, error) {
-			l, gone := cl.Local(ctx)
-			return errors.Is(gone, client.ErrNotRunning) || gone == nil && l.Node == "" && l.Waits != "", nil // or it runs on, and tells of its removal
-		}
-		if poll(ctx, out) != nil {
-			return explain(err)
-		}
 	}
 	s.info("this node has left the cluster; to join one again: crm cluster start, and crm cluster join TOKEN")
 	return nil
 }
-
-// leaveTime is how long a daemon may take to end after its node was removed.
-const leaveTime = 10 * time.Second
 
 func (s *Shell) cmdWaitStartup(c *call) error {
 	if err := c.want(0, 1); err != nil {
@@ -580,44 +493,11 @@ func (s *Shell) cmdWaitStartup(c *call) error {
 	if err != nil {
 		return err
 	}
-	return awaitQuorum(c.ctx, cl, limit)
+	return member.AwaitQuorum(c.ctx, cl, limit)
 }
 
 // joinTime is how long a node that has joined is waited for.
 const joinTime = 10 * time.Second
-
-// awaitQuorum waits until the node answers and has quorum.
-func awaitQuorum(ctx context.Context, cl *client.Client, limit time.Duration) error {
-	end := time.Now().Add(limit)
-	ctx, cancel := context.WithDeadline(ctx, end)
-	defer cancel()
-	why := client.ErrSilent
-	if err := poll(ctx, func() (bool, error) {
-		began := time.Now()
-		l, err := cl.Local(ctx)
-		switch {
-		case err != nil && (ctx.Err() != nil || !time.Now().Before(end)): // the time is over, which says nothing of a daemon that was only just asked
-			if time.Since(began) > pollTime {
-				why = client.ErrSilent
-			}
-		case err != nil:
-			why = err
-		case l.Cluster == "" && l.ClusterID == "":
-			why = editor.ErrNoCluster
-		case l.Leader == "" || !l.Quorate:
-			why = failf("no-quorum", "there is no quorum yet")
-			if l.Waits != "" {
-				why = fmt.Errorf("%w: %s", why, l.Waits)
-			}
-		default:
-			return true, nil
-		}
-		return false, nil
-	}); err != nil {
-		return fmt.Errorf("waited %v: %w", limit, why)
-	}
-	return nil
-}
 
 func (s *Shell) cmdClusterName(c *call) error {
 	_, l, err := s.local(c.ctx)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin/fencecheck"
+	"github.com/quorate/quorate/crm/admin/manual"
 	"github.com/quorate/quorate/crm/api"
 )
 
@@ -39,7 +40,7 @@ func (s *Shell) cmdFenceTest(c *call) error {
 		if err != nil {
 			a.Error = explain(err).Error()
 		} else if !a.OK {
-			a.Error = outcome(reply)
+			a.Error = manual.Outcome(reply)
 		}
 		return a
 	})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/agents/sealed"
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/admin/member"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/server"
@@ -493,7 +494,7 @@ func TestLeave_Last(t *testing.T) {
 	if code, _, err := c.crm("cluster", "leave"); code == 0 || !strings.Contains(err, "the last node") || !strings.Contains(err, "crm cluster stop") {
 		t.Errorf("exit %d, %s", code, err)
 	}
-	if took := time.Since(began); took > leaveTime/2 {
+	if took := time.Since(began); took > member.LeaveTime/2 {
 		t.Errorf("it took %v", took)
 	}
 }

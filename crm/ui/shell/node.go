@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/ops"
@@ -182,9 +181,6 @@ func (s *Shell) cmdClearstate(c *call) error {
 	return err
 }
 
-// fenceWait is how long "crm node fence" waits, beside the fencing-timeout of the cluster.
-const fenceWait = 60 * time.Second
-
 func (s *Shell) cmdFence(c *call) error {
 	names, has := shadowWords(c.args, "--off", "--reboot", "--nowait")
 	if at := slices.IndexFunc(names, func(n string) bool { return strings.HasPrefix(n, "-") }); at >= 0 {
@@ -223,40 +219,18 @@ func (s *Shell) cmdFence(c *call) error {
 	if _, err := s.give(c, r); err != nil || has["--nowait"] {
 		return err
 	}
-	limit := fenceWait
-	if ms, err := cib.ParseInterval(cib.EffectiveProperty(st.Document, "fencing-timeout")); err == nil {
-		limit += time.Duration(ms) * time.Millisecond
+	giveUp := fmt.Sprintf("the cluster keeps trying; \"crm status\" shows it, \"crm node status-attr %s delete terminate\" ends it", n.Name)
+	f, err := ops.AwaitFencing(c.ctx, cl, st, n.Name)
+	switch {
+	case admin.Code(err) == codeNotFenced:
+		return coded(codeNotFenced, err, giveUp)
+	case err != nil:
+		return explain(err)
+	case !f.OK:
+		return coded(codeNotFenced, errors.New(fencingText(f)), giveUp)
 	}
-	return s.awaitFencing(c, cl, st, n.Name, limit)
-}
-
-// awaitFencing waits until a fencing of the node is recorded that is newer than st.
-func (s *Shell) awaitFencing(c *call, cl *client.Client, st *command.State, name string, limit time.Duration) error {
-	giveUp := fmt.Sprintf("the cluster keeps trying; \"crm status\" shows it, \"crm node status-attr %s delete terminate\" ends it", name)
-	deadline := time.Now().Add(limit)
-	ctx, cancel := context.WithDeadline(c.ctx, deadline)
-	defer cancel()
-	for after := st.Index; ; {
-		now, err := cl.Wait(ctx, after, time.Until(deadline))
-		if err != nil {
-			if c.ctx.Err() == nil && ctx.Err() != nil {
-				return coded(codeNotFenced, fmt.Errorf("%s was not fenced within %v", name, limit), giveUp)
-			}
-			return explain(err)
-		}
-		for i := range now.Fencing {
-			f := &now.Fencing[i]
-			if f.Target != name || f.Index <= after || f.Late || f.Op == "on" {
-				continue
-			}
-			if !f.OK {
-				return coded(codeNotFenced, errors.New(fencingText(f)), giveUp)
-			}
-			s.printf("%s\n", fencingText(f))
-			return nil
-		}
-		after = now.Index
-	}
+	s.printf("%s\n", fencingText(f))
+	return nil
 }
 
 func (s *Shell) cmdNodeDelete(c *call) error {

@@ -100,26 +100,8 @@ func (s *Shell) lostServices(c *call) (gone []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	rest, err := settled(in)
-	if err != nil {
-		return nil, err
-	}
-	snap, err := s.load(c.ctx)
-	if err != nil {
-		return nil, err
-	}
-	nodes := onlineNodes(rest)
-	for _, node := range nodes {
-		if len(nodes) < 2 {
-			break
-		}
-		r, err := drill.Play(rest, snap.Doc, drill.Scenario{Lost: []string{node}})
-		if err != nil {
-			return nil, err
-		}
-		gone = append(gone, r.Gone...)
-	}
-	return gone, nil
+	gone, err = drill.GoneWithOneNode(in)
+	return gone, explain(err)
 }
 
 func (s *Shell) cmdRules(c *call) error {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 )
@@ -44,7 +45,7 @@ func (s *Shell) severalNodes(c *call, verb string, own func(*call) error) (done 
 			l, err := cl.Local(ctx)
 			return err == nil && l.Applied >= l.Committed, nil
 		}
-		if err := poll(ctx, replayed); err != nil {
+		if err := admin.Poll(ctx, replayed); err != nil {
 			return true, fmt.Errorf("the daemon of this node does not answer: %w", err)
 		}
 	}

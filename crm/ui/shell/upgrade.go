@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -138,66 +137,19 @@ func (s *Shell) finishUpgrade(ctx context.Context, cl *client.Client, st *comman
 	return nil
 }
 
-// upgradeOne empties a node, waits until its daemon was exchanged, and lets services back.
-func (s *Shell) upgradeOne(ctx context.Context, cl *client.Client, st *command.State, leader, name string, limit time.Duration) (err error) {
-	n, err := upgrade.Check(st, leader, name)
-	if err != nil {
-		return err
+// upgradeOne exchanges the version of one node, until the command is interrupted.
+func (s *Shell) upgradeOne(ctx context.Context, cl *client.Client, st *command.State, leader, name string, limit time.Duration) error {
+	ctx, stop := editor.UntilInterrupted(ctx)
+	defer stop()
+	step := upgrade.Step{Client: cl, Node: name, Limit: limit, Force: s.opts.force}
+	step.InStandby = func(moves []string) {
+		s.info("%s is in standby; its services move: %s", name, cmp.Or(strings.Join(moves, ", "), "none"))
 	}
-	m := st.Member(name)
-	if n.Refused != "" && !(s.opts.force && len(n.Stops) > 0) {
-		if len(n.Stops) > 0 {
-			return hint(errors.New(n.Refused), "give them a second place, or accept it with \"crm -F cluster upgrade node %s\"", name)
-		}
-		return failf("wrong-state", "%s", n.Refused)
+	step.Empty = func() {
+		s.printf("%s runs no service now. Install the new version there, and restart the daemon: systemctl restart quorated\nWaiting for it to come back ...\n", name)
 	}
-	incarnation := m.Incarnation
-	if m.Online {
-		// Also when it is broken off: the node takes services again. A restarted one has forgotten the mark already.
-		var stop func()
-		ctx, stop = editor.UntilInterrupted(ctx)
-		defer stop()
-		standby := func(ctx context.Context, a command.Attribute) error {
-			a.Node, a.Name = name, "standby"
-			_, err := cl.Propose(ctx, &command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{a}})
-			return explain(err)
-		}
-		if err := standby(ctx, command.Attribute{Value: "on"}); err != nil {
-			return err
-		}
-		defer func() {
-			after, cancel := editor.TakingBack(ctx)
-			defer cancel()
-			if undo := standby(after, command.Attribute{Delete: true}); undo != nil {
-				err = errors.Join(err, fmt.Errorf("%s is still in standby: %w; end it with: crm node online %[1]s", name, undo))
-			}
-		}()
-		s.info("%s is in standby; its services move: %s", name, cmp.Or(strings.Join(n.Moves, ", "), "none"))
-		if err := (&editor.Live{Client: cl}).WaitIdle(ctx, limit); err != nil {
-			return explain(err)
-		}
-	}
-	s.printf("%s runs no service now. Install the new version there, and restart the daemon: systemctl restart quorated\nWaiting for it to come back ...\n", name)
-	wait, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	if err := poll(wait, func() (bool, error) {
-		now, err := cl.State(wait, false)
-		if err != nil {
-			return false, nil // it may be this node's daemon
-		}
-		m := now.Member(name)
-		if m == nil {
-			return false, failf("wrong-state", "node %s was removed", name)
-		}
-		return m.Online && m.Incarnation != incarnation, nil
-	}); err != nil {
-		if errors.Is(err, context.DeadlineExceeded) {
-			err = failf("timed-out", "its daemon was not restarted within %v; services may run there again", limit)
-		}
-		if errors.Is(err, context.Canceled) {
-			return failf("interrupted", "interrupted before %s was back with a new daemon; services may run there again", name)
-		}
-		return fmt.Errorf("%s did not come back with a new daemon: %w", name, err)
+	if err := step.Run(ctx, st, leader); err != nil {
+		return explain(err)
 	}
 	s.info("%s is back", name)
 	return nil

@@ -1,0 +1,73 @@
+package drill
+
+import (
+	"fmt"
+
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/failover"
+	"github.com/quorate/quorate/crm/admin/forecast"
+	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/policy"
+)
+
+// Settled is the cluster once it has done what it has to do. Without quorum it does nothing, and nobody can say what would come of a loss.
+func Settled(in policy.Input) (policy.Input, error) {
+	if !in.Quorate {
+		return in, admin.Failf(api.CodeNoQuorum, "there is no quorum now, so nothing can be said of further losses").
+			Next(`look at "crm cluster status": are enough nodes up and connected?`)
+	}
+	return forecast.Settle(in)
+}
+
+// GoneWithOneNode names the services that do not come back when some node is lost.
+func GoneWithOneNode(in policy.Input) (gone []string, err error) {
+	rest, err := Settled(in)
+	if err != nil {
+		return nil, err
+	}
+	nodes := OnlineNodes(rest)
+	if len(nodes) < 2 {
+		return nil, nil
+	}
+	for _, node := range nodes {
+		r, err := Play(rest, in.Document, Scenario{Lost: []string{node}})
+		if err != nil {
+			return nil, err
+		}
+		gone = append(gone, r.Gone...)
+	}
+	return gone, nil
+}
+
+// PlayOn is Play with the time that the cluster of a snapshot needs to notice and fence the lost nodes. rest is in, settled.
+func PlayOn(rest, in policy.Input, snap *editor.Snapshot, sc Scenario) (*Result, error) {
+	if snap.State != nil {
+		for _, node := range sc.Lost {
+			before, err := failover.UntilRecovery(snap.State, node, admin.Foreseen(snap).Leader, in.Now)
+			if err != nil {
+				return nil, err
+			}
+			sc.Before = max(sc.Before, before)
+		}
+	}
+	r, err := Play(rest, in.Document, sc)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", sc.Name, err)
+	}
+	return r, nil
+}
+
+// OnlineNodes names the nodes that could be lost.
+func OnlineNodes(in policy.Input) (names []string) {
+	now, err := policy.State(in)
+	if err != nil {
+		return nil // whoever decides on it says so
+	}
+	for _, n := range now.Nodes {
+		if n.Online && !n.IsRemoteKind() {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
