@@ -2,11 +2,8 @@ package shell
 
 import (
 	"bytes"
-	"crypto/x509/pkix"
-	"encoding/asn1"
-	"errors"
+	"crypto/x509"
 	"fmt"
-	"math/big"
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
@@ -81,12 +78,12 @@ func (s *Shell) cmdKeyStatus(c *call) error {
 	}
 	v := keyView{Authorities: []authorityView{}}
 	for i, der := range st.CAs {
-		cert, err := parseAuthority(der)
+		cert, err := x509.ParseCertificate(der)
 		if err != nil {
-			return err
+			return fmt.Errorf("a certificate of the cluster: %w", err)
 		}
-		if bytes.Equal(cert.issuer, cert.subject) { // the others vouch for one of these
-			v.Authorities = append(v.Authorities, authorityView{Subject: cert.name.CommonName + " " + cert.name.SerialNumber, Since: cert.since, Until: cert.until, Newest: i == 0})
+		if bytes.Equal(cert.RawIssuer, cert.RawSubject) { // the others vouch for one of these
+			v.Authorities = append(v.Authorities, authorityView{Subject: cert.Subject.CommonName + " " + cert.Subject.SerialNumber, Since: cert.NotBefore, Until: cert.NotAfter, Newest: i == 0})
 		}
 	}
 	if r := st.Rotation; r != nil {
@@ -112,35 +109,4 @@ func (s *Shell) cmdKeyStatus(c *call) error {
 		s.printf("A new authority is being made: a voter that has the key of the present one does, within a minute.\n")
 	}
 	return nil
-}
-
-// authority is what is shown of a certificate.
-type authority struct {
-	issuer, subject []byte
-	name            pkix.Name
-	since, until    time.Time
-}
-
-// parseAuthority reads the beginning of a certificate (RFC 5280, section 4.1). crypto/x509 costs each crm process more than this.
-func parseAuthority(der []byte) (*authority, error) {
-	var cert struct {
-		Signed struct {
-			Version   int `asn1:"optional,explicit,default:0,tag:0"`
-			Serial    *big.Int
-			Algorithm asn1.RawValue
-			Issuer    asn1.RawValue
-			Validity  struct{ Since, Until time.Time }
-			Subject   asn1.RawValue
-		}
-	}
-	if _, err := asn1.Unmarshal(der, &cert); err != nil {
-		return nil, fmt.Errorf("a certificate of the cluster: %w", err)
-	}
-	out := &authority{issuer: cert.Signed.Issuer.FullBytes, subject: cert.Signed.Subject.FullBytes, since: cert.Signed.Validity.Since, until: cert.Signed.Validity.Until}
-	var names pkix.RDNSequence
-	if rest, err := asn1.Unmarshal(out.subject, &names); err != nil || len(rest) > 0 {
-		return nil, errors.Join(failf("internal", "a certificate of the cluster has no subject"), err)
-	}
-	out.name.FillFromRDNSequence(&names)
-	return out, nil
 }

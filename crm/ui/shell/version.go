@@ -3,6 +3,7 @@ package shell
 import (
 	"crypto/ed25519"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/hex"
 	"encoding/pem"
 	"errors"
@@ -151,16 +152,19 @@ func checkSignature(data []byte, sigFile, keyFile string) error {
 		return err
 	}
 	block, _ := pem.Decode(text)
-	// SubjectPublicKeyInfo of Ed25519 (RFC 8410, section 4): 12 fixed bytes, then the key. crypto/x509 costs each crm process more than this.
-	prefix := "\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00"
-	if block == nil || len(block.Bytes) != len(prefix)+ed25519.PublicKeySize || string(block.Bytes[:len(prefix)]) != prefix {
+	var key ed25519.PublicKey
+	if block != nil {
+		parsed, _ := x509.ParsePKIXPublicKey(block.Bytes) // nil with an error
+		key, _ = parsed.(ed25519.PublicKey)
+	}
+	if key == nil {
 		return failf("bad-file", "%s is no public Ed25519 key in PEM", keyFile)
 	}
 	sig, err := bounded.ReadFile(sigFile, bounded.Small)
 	if err != nil {
 		return failf("bad-signature", "the list of files is not signed: %w", err)
 	}
-	if !ed25519.Verify(block.Bytes[len(prefix):], data, sig) {
+	if !ed25519.Verify(key, data, sig) {
 		return failf("bad-signature", "%s is not the signature of the list of files by the key in %s", sigFile, keyFile)
 	}
 	return nil
