@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/base/bounded"
@@ -22,7 +23,6 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibtoml"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/status"
-	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )
 
@@ -458,7 +458,7 @@ func (s *Shell) cmdDelete(c *call) error {
 		return s.edit(c.ctx, func(w *workArea) error {
 			if !force {
 				for _, id := range ids {
-					if node := activeOn(w.base, id); node != "" {
+					if node := ops.StillActiveOn(w.base, id); node != "" {
 						return hint(fmt.Errorf("resource %s runs on %s", id, node), "stop it first (crm -w resource stop %s), or delete --force", id)
 					}
 				}
@@ -484,56 +484,12 @@ func (s *Shell) cmdDelete(c *call) error {
 	}
 }
 
-// activeOn returns a node whose history says that the resource runs there; "" = none.
-func activeOn(base *editor.Snapshot, id string) string {
-	doc := base.Doc
-	if base.State != nil {
-		for _, c := range base.State.UnsettledClaims() {
-			if name, _, _ := strings.Cut(c.Resource, ":"); name == id && c.Doubt == command.DoubtOffline {
-				return c.Node // which stopped and left it running
-			}
-		}
-	}
-	r, _, ok := cibcrm.Find(&doc.Config, id)
-	if !ok || r.Kind != cib.Primitive {
-		return ""
-	}
-	for i := range doc.Status.Nodes {
-		n := &doc.Status.Nodes[i]
-		for j := range n.History {
-			h := &n.History[j]
-			if name, _, _ := strings.Cut(h.ID, ":"); name != id {
-				continue
-			}
-			last, running := int64(-1), false
-			for k := range h.Operations {
-				op := &h.Operations[k]
-				if op.CallID < last || op.Interval != 0 || op.Status != 0 && op.Operation != "monitor" {
-					continue
-				}
-				switch op.Operation {
-				case "start", "promote", "demote", "migrate_from":
-					last, running = op.CallID, op.RC == 0
-				case "stop", "migrate_to":
-					last, running = op.CallID, op.RC != 0
-				case "monitor":
-					last, running = op.CallID, op.RC == 0 || op.RC == 8 || op.RC == 9
-				}
-			}
-			if running {
-				return n.Name
-			}
-		}
-	}
-	return ""
-}
-
 func (s *Shell) cmdRename(c *call) error {
 	if err := c.want(2, 2); err != nil {
 		return err
 	}
 	return s.edit(c.ctx, func(w *workArea) error {
-		if node := activeOn(w.base, c.args[0]); node != "" && !s.opts.force {
+		if node := ops.StillActiveOn(w.base, c.args[0]); node != "" && !s.opts.force {
 			return hint(fmt.Errorf("resource %s runs on %s: it cannot be renamed now", c.args[0], node), "crm resource stop %s", c.args[0])
 		}
 		out, err := cib.Rename(w.doc, c.args[0], c.args[1])
