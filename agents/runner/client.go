@@ -349,8 +349,8 @@ func (c *Client) needs(ctx context.Context, level int64) error {
 	return nil
 }
 
-// Able reports why the agent or the secrets of a request cannot be had on this machine; nil = they can.
-func (c *Client) Able(ctx context.Context, req agents.Request) error {
+// CheckRunnable reports why the agent or the secrets of a request cannot be had on this machine; nil = they can.
+func (c *Client) CheckRunnable(ctx context.Context, req agents.Request) error {
 	if err := c.needs(ctx, levelStarted); err != nil {
 		return err
 	}

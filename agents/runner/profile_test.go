@@ -74,7 +74,7 @@ func TestMayStart(t *testing.T) {
 	for _, op := range []agents.Operation{agents.OpMonitor, agents.OpStart} {
 		var req agents.Request
 		res := l.ask(op, addr("10.0.0.1"), func(r *agents.Request) { req = *r })
-		if !res.Unable || res.RC != agents.RCNotInstalled || !strings.Contains(res.Reason, "not tested") || l.r.able(t.Context(), req) == nil {
+		if !res.Unable || res.RC != agents.RCNotInstalled || !strings.Contains(res.Reason, "not tested") || l.r.checkRunnable(t.Context(), req) == nil {
 			t.Errorf("%s: %s", op, res.Describe())
 		}
 	}

@@ -63,8 +63,8 @@ func (r reloading) restart(params map[string]string) (names, digest string) {
 	return " " + strings.Join(r.fixed, " ") + " ", transition.Digest(attrs)
 }
 
-// metadataPatience is how long a result waits for the metadata of its agent. Without it a changed parameter means a restart.
-const metadataPatience = 3 * time.Second
+// metadataWait is how long a result waits for the metadata of its agent. Without it a changed parameter means a restart.
+const metadataWait = 3 * time.Second
 
 // reloadings has what the metadata of agents say, so that it is read once and not for each operation.
 type reloadings struct {
@@ -129,7 +129,7 @@ func (r *Runner) reloads(ctx context.Context, class agents.Agent, req agents.Req
 	}
 	return sync.OnceValue(func() (known reloading) {
 		ask()
-		patience := time.NewTimer(metadataPatience)
+		patience := time.NewTimer(metadataWait)
 		defer patience.Stop()
 		select {
 		case known = <-answer:

@@ -196,8 +196,8 @@ func (r *Runner) withheld(req agents.Request, d *started, res agents.Result) age
 	return r.unable(req, d, res)
 }
 
-// able reports why a request cannot be carried out on this machine; nil = it can.
-func (r *Runner) able(ctx context.Context, req agents.Request) error {
+// checkRunnable reports why a request cannot be carried out on this machine; nil = it can.
+func (r *Runner) checkRunnable(ctx context.Context, req agents.Request) error {
 	if err := req.Validate(); err != nil {
 		return err
 	}

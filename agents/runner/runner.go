@@ -579,7 +579,7 @@ func (r *Runner) query(l *link, m Message) error {
 		}
 		var err error
 		if m.Kind == KindAble {
-			err = r.able(r.ctx, *m.Run)
+			err = r.checkRunnable(r.ctx, *m.Run)
 		} else if m.Kind == KindResolve {
 			_, err = r.cfg.Secrets.one(r.ctx, strings.TrimPrefix(m.ID, SecretPrefix), m.Run.Sealed)
 		} else if m.Kind == KindReseal {

@@ -56,16 +56,16 @@ type SecretsConfig struct {
 // execTimeout bounds a program that gives a secret. An operation that waits for one has its own time after that.
 const execTimeout = 20 * time.Second
 
-// keptPatience is how long all sources together may take for a resource that has its values from its start. It is well below
+// keptTimeout is how long all sources together may take for a resource that has its values from its start. It is well below
 // executor.RunnerMargin: a store that hangs must not make monitors fail, or a stop, for which the node would be fenced.
-const keptPatience = 6 * time.Second
+const keptTimeout = 6 * time.Second
 
 // Secrets resolves references at the moment of use. Its methods may be called by several goroutines.
 type Secrets struct {
 	cfg      SecretsConfig
 	owner    subprocess.Owner
 	env      func(string) (string, bool)
-	patience time.Duration // keptPatience
+	patience time.Duration // keptTimeout
 }
 
 // NewSecrets checks the configuration. Directories need not exist yet.
@@ -83,7 +83,7 @@ func NewSecrets(cfg SecretsConfig) (*Secrets, error) {
 			return nil, fmt.Errorf("secret helper %s: the program must be named by an absolute path in its shortest form", name)
 		}
 	}
-	return &Secrets{cfg: cfg, owner: subprocess.CurrentOwner(), env: os.LookupEnv, patience: keptPatience}, nil
+	return &Secrets{cfg: cfg, owner: subprocess.CurrentOwner(), env: os.LookupEnv, patience: keptTimeout}, nil
 }
 
 // SealKey is the public key to which stored secrets are sealed; nil = there is none.

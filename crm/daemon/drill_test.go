@@ -63,7 +63,7 @@ func TestDrill_Disk(t *testing.T) {
 }
 
 // What is on its way while a link is pulled comes later, and the time ends without anybody.
-func TestCable(t *testing.T) {
+func TestLinkCut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var c linkCut

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// convoyMemory is for how long changes wait for company after several were under way at once on this node.
-	convoyMemory = 100 * time.Millisecond
+	// groupCommitMemory is for how long changes wait for company after several were under way at once on this node.
+	groupCommitMemory = 100 * time.Millisecond
 	// How long a change waits at most. Agents allow one of an attribute 50 ms or more.
 	attributeWait = 15 * time.Millisecond
 	configWait    = 3 * time.Millisecond
@@ -29,7 +29,7 @@ type groupCommit struct {
 // was answered.
 func (c *groupCommit) join(longest time.Duration, enough func(most int) int) (done func()) {
 	c.mu.Lock()
-	if c.underWay++; c.underWay >= c.most || time.Since(c.met) >= convoyMemory {
+	if c.underWay++; c.underWay >= c.most || time.Since(c.met) >= groupCommitMemory {
 		c.most, c.met = c.underWay, time.Now()
 	}
 	if c.waiting++; c.most == 1 || c.waiting >= enough(c.most) {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestConvoy(t *testing.T) {
+func TestGroupCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c groupCommit
 		began := time.Now()
@@ -32,7 +32,7 @@ func TestConvoy(t *testing.T) {
 	})
 }
 
-func TestConvoy_Config(t *testing.T) {
+func TestGroupCommit_Config(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c groupCommit
 		together := func(clients int) time.Duration {
@@ -49,7 +49,7 @@ func TestConvoy_Config(t *testing.T) {
 		if half, fewer := together(8), together(7); half != 0 || fewer != configWait {
 			t.Errorf("half of the clients waited for %v, fewer for %v; want 0 and %v", half, fewer, configWait)
 		}
-		time.Sleep(convoyMemory)
+		time.Sleep(groupCommitMemory)
 		if waited := together(1); waited != 0 {
 			t.Errorf("the last client waited for %v", waited)
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // A warning that comes again is counted, whatever its times are; another one is written, and what is no warning always.
-func TestEchoes(t *testing.T) {
+func TestLogDedup(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	var due []func()

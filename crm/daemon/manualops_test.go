@@ -128,9 +128,9 @@ func (c *handCluster) refused(r api.RunRequest, want ...string) {
 	}
 }
 
-// TestLive_Hands runs agents by hand on two real nodes. Goal: they run with the resource's parameters where it was asked; the
+// TestLive_ManualOps runs agents by hand on two real nodes. Goal: they run with the resource's parameters where it was asked; the
 // cluster takes note of what they changed, and records no failure; what could harm is refused.
-func TestLive_Hands(t *testing.T) {
+func TestLive_ManualOps(t *testing.T) {
 	t.Parallel()
 	c := newHandCluster(t)
 
@@ -207,9 +207,9 @@ func (c *handCluster) audit(m *machine) string {
 	return out.String()
 }
 
-// TestLive_HandsHandedBack gives the resource back to the cluster while its start by hand goes on. Goal: it is started on no other
+// TestLive_ManualOpsHandedBack gives the resource back to the cluster while its start by hand goes on. Goal: it is started on no other
 // node, though the cluster knew it to be stopped everywhere. Method: the agent is held until the cluster wants to probe.
-func TestLive_HandsHandedBack(t *testing.T) {
+func TestLive_ManualOpsHandedBack(t *testing.T) {
 	t.Parallel()
 	c := newHandCluster(t)
 	must(t, os.WriteFile(c.file(c.b, "hold"), nil, 0o600))
@@ -246,8 +246,8 @@ func TestLive_HandsHandedBack(t *testing.T) {
 	}
 }
 
-// TestLive_HandsEdited runs a resource that only an edited configuration has.
-func TestLive_HandsEdited(t *testing.T) {
+// TestLive_ManualOpsEdited runs a resource that only an edited configuration has.
+func TestLive_ManualOpsEdited(t *testing.T) {
 	t.Parallel()
 	c := newHandCluster(t)
 	edited := []byte(`<cib validate-with="pacemaker-3.9"><configuration><crm_config/><nodes><node id="1" uname="alpha"/><node id="2" uname="beta"/></nodes>
@@ -293,8 +293,8 @@ func (h *manualOps) hear(t *testing.T, from membership.NodeID, m manualNotice) {
 	h.peers.Receive(t.Context(), from, data)
 }
 
-// TestHands_Unconfirmed asks a node for an operation and does not confirm it, or too late: then it must not be run.
-func TestHands_Unconfirmed(t *testing.T) {
+// TestManualOps_Unconfirmed asks a node for an operation and does not confirm it, or too late: then it must not be run.
+func TestManualOps_Unconfirmed(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name    string
@@ -338,7 +338,7 @@ func TestHands_Unconfirmed(t *testing.T) {
 	}
 }
 
-func TestHands_BadMessages(t *testing.T) {
+func TestManualOps_BadMessages(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		h, sent := newTestHands()
@@ -364,8 +364,8 @@ func TestHands_BadMessages(t *testing.T) {
 	})
 }
 
-// TestHands_Ask asks another node.
-func TestHands_Ask(t *testing.T) {
+// TestManualOps_Ask asks another node.
+func TestManualOps_Ask(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name string

@@ -146,12 +146,12 @@ func stopRemoved(ctx context.Context, p Paths, run *runner.Runner, keeper *watch
 	}()
 	select {
 	case <-done:
-	case <-time.After(removedPatience):
+	case <-time.After(removedStopTimeout):
 	}
 }
 
-// removedPatience is how long the next node process waits for services to stop.
-const removedPatience = 10 * time.Second
+// removedStopTimeout is how long the next node process waits for services to stop.
+const removedStopTimeout = 10 * time.Second
 
 // voteTime bounds how long a node that is to be removed may take to give up its vote.
 const voteTime = 10 * time.Second

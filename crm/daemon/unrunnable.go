@@ -115,7 +115,7 @@ func (a *unrunnable) look(ctx context.Context) int {
 			continue
 		}
 		attachSecrets(&req, s, a.d.name)
-		if err := a.d.client.Able(ctx, req); err != nil {
+		if err := a.d.client.CheckRunnable(ctx, req); err != nil {
 			continue
 		}
 		_, out, err := a.d.loop.Propose(ctx, &command.Entry{Kind: command.KindForget, Actor: "cluster", Forget: &command.Forget{Resource: name, Node: a.d.name}})

@@ -405,7 +405,7 @@ func TestFencing_NotVerified(t *testing.T) {
 	}
 }
 
-func TestTold(t *testing.T) {
+func TestJoinErrors(t *testing.T) {
 	for _, c := range []struct {
 		list []string
 		want string

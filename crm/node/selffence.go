@@ -55,8 +55,8 @@ type comer struct {
 const (
 	// maxLeaseReads is how many questions wait for their answers: on slow links the next is due before one comes.
 	maxLeaseReads = 32
-	// reportPatience is how long a process is kept from joining for want of its report. One that has no watchdog makes none.
-	reportPatience = 3 * time.Second
+	// reportTimeout is how long a process is kept from joining for want of its report. One that has no watchdog makes none.
+	reportTimeout = 3 * time.Second
 	// clockError is the part by which the others wait longer, for clocks that run at another rate: 0.5 %, some ten times what
 	// quartz clocks are off.
 	clockError = 200
@@ -238,7 +238,7 @@ func (g *selfFence) awaits(name string, process uint64, boot string) bool {
 	if g.comers[name].process != process || n.leader == nil {
 		g.comers[name] = comer{process, n.now}
 	}
-	return n.now < g.comers[name].since.Add(reportPatience)
+	return n.now < g.comers[name].since.Add(reportTimeout)
 }
 
 // WatchdogArmed tells that the watchdog of this machine runs, and resets it when it is not fed.

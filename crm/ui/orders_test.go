@@ -130,7 +130,7 @@ var orderCases = []orderCase{
 		refused: true, warns: "names one instance", same: true},
 	{name: "clear of an instance", prepare: typed("crm resource ban p b"), shell: "crm resource clear p:0", tool: "crm_resource -U -r p:0",
 		order: order{do: "clear", on: "p:0"}, refused: true, warns: "names one instance", same: true},
-	{name: "move to where it runs", shell: "crm resource move web a", tool: "crm_resource -M -f -r web -N a",
+	{name: "move to where it runs", shell: "crm resource move web a", tool: "crm_resource --move --force -r web -N a",
 		order: order{do: "move", on: "web", node: "a"}, warns: "web runs on a already", has: []string{"cli-prefer-web"}},
 	{name: "start in a stopped group", prepare: typed("crm resource stop g"), shell: "crm resource start g2", tool: "crm_resource -r g2 -m -p target-role -v Started",
 		order: order{do: "start", on: "g2"}, warns: "g1 comes before it in the group g and is stopped; start g"},

@@ -74,7 +74,7 @@ func (m *Machine) RestoreSecrets(ctx context.Context, cl *client.Client, b *Cont
 	if len(b.Secrets) == 0 {
 		return stored, nil
 	}
-	limited, cancel := context.WithTimeout(ctx, editor.KeyPatience)
+	limited, cancel := context.WithTimeout(ctx, editor.KeyTimeout)
 	defer cancel()
 	st, err := cl.State(limited, false)
 	for err != nil && limited.Err() == nil { // a cluster that was just made elects its leader

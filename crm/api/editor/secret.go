@@ -39,15 +39,15 @@ func secretCheck(cluster, name string, value []byte) []byte {
 	return sum
 }
 
-// KeyPatience is how long the key of a node that has just joined may take to be known.
-const KeyPatience = 15 * time.Second
+// KeyTimeout is how long the key of a node that has just joined may take to be known.
+const KeyTimeout = 15 * time.Second
 
 // AwaitKeys returns a state in which the keys are known to which a secret for the nodes is sealed, or the newest one.
 func AwaitKeys(ctx context.Context, cl *client.Client, st *command.State, nodes []string) (*command.State, error) {
-	limited, cancel := context.WithTimeout(ctx, KeyPatience)
+	limited, cancel := context.WithTimeout(ctx, KeyTimeout)
 	defer cancel()
 	for len(keyless(st, nodes)) > 0 {
-		next, err := cl.Wait(limited, st.Index, KeyPatience)
+		next, err := cl.Wait(limited, st.Index, KeyTimeout)
 		if limited.Err() != nil && ctx.Err() == nil {
 			break
 		}

@@ -39,10 +39,10 @@ const (
 	seesPart              // the elements that permissions let him read
 )
 
-type sightKey struct{}
+type visibilityKey struct{}
 
-func sightOf(r *http.Request) visibility {
-	s, _ := r.Context().Value(sightKey{}).(visibility)
+func visibilityOf(r *http.Request) visibility {
+	s, _ := r.Context().Value(visibilityKey{}).(visibility)
 	return s
 }
 

@@ -92,7 +92,7 @@ func (s *Server) events(w http.ResponseWriter, r *http.Request, id acl.Identity)
 		return errStreams
 	}
 	defer s.streams.free(holder(id), admin)
-	node, resource, all := q.Get("node"), q.Get("resource"), sightOf(r) == seesAll
+	node, resource, all := q.Get("node"), q.Get("resource"), visibilityOf(r) == seesAll
 	inside := s.members(r.Context(), resource, numbered)
 	wanted := func(e *api.Event) bool {
 		if e.Kind == api.EventConfig && !all {

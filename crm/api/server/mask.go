@@ -105,7 +105,7 @@ func (s *Server) maskDocument(ctx context.Context, doc *cib.Document) *cib.Docum
 
 // show masks a state and reduces it to what the caller of r may see.
 func (s *Server) show(r *http.Request, id acl.Identity, st *command.State) (*command.State, error) {
-	switch sightOf(r) {
+	switch visibilityOf(r) {
 	case seesStatus:
 		return s.mask(r.Context(), st).Status(), nil
 	case seesPart: // Pacemaker's permission to read an element is one to read its value
@@ -130,7 +130,7 @@ func (s *Server) show(r *http.Request, id acl.Identity, st *command.State) (*com
 // showXML is show for a document as XML.
 func (s *Server) showXML(r *http.Request, id acl.Identity, data []byte) ([]byte, error) {
 	p := s.policy(r.Context())
-	if sightOf(r) == seesPart {
+	if visibilityOf(r) == seesPart {
 		out, ok, err := p.Filter(id, data)
 		if err == nil && !ok {
 			err = s.denied(&acl.DeniedError{Identity: id, Verb: acl.ConfigRead}, api.PathCIB)
@@ -145,7 +145,7 @@ func (s *Server) showXML(r *http.Request, id acl.Identity, data []byte) ([]byte,
 		return nil, err
 	}
 	shown := s.maskDocument(r.Context(), doc)
-	if sightOf(r) == seesStatus {
+	if visibilityOf(r) == seesStatus {
 		shown = command.StatusDocument(shown)
 	}
 	if shown == doc {

@@ -33,7 +33,7 @@ func (s *Server) seal(ctx context.Context, st *command.State, e *command.Entry) 
 	if e.Config == nil || st.Feature < command.Level2 { // before that clients store secrets apart from changes
 		return false, nil
 	}
-	for patience := time.Now().Add(editor.KeyPatience); ; {
+	for patience := time.Now().Add(editor.KeyTimeout); ; {
 		changes, secrets, err := editor.SealChanges(ctx, st, e.Config.Changes, s.describe)
 		if err == nil {
 			e.Config.Changes, e.Config.Secrets = changes, append(e.Config.Secrets, secrets...)

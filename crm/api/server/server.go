@@ -257,7 +257,7 @@ func (s *Server) authorize(e api.Endpoint, h handler) http.Handler {
 			s.cfg.Entered(id)
 		}
 		if sees != seesAll {
-			r = r.WithContext(context.WithValue(r.Context(), sightKey{}, sees))
+			r = r.WithContext(context.WithValue(r.Context(), visibilityKey{}, sees))
 		}
 		answered := s.rules(r.Context())
 		r = r.WithContext(context.WithValue(r.Context(), stillKey{}, func() bool {
@@ -540,7 +540,7 @@ func (s *Server) local(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 			l.StatusOnly = true
 		}
 	}
-	if sightOf(r) == seesPart { // these name resources
+	if visibilityOf(r) == seesPart { // these name resources
 		l.Deferred, l.Decision, l.Warnings, l.Troubles = nil, "", nil, nil
 	}
 	return write(w, r, l)

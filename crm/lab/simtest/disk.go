@@ -49,8 +49,8 @@ func (p *process) saveFailed() {
 // A disk that has lost what its node had confirmed is a fault that raft survives once at a time, and while a majority of the
 // others is there: so these faults wait for a healthy cluster, and the next fault waits until they are over.
 const (
-	diskPatience = 15 * time.Second // for a healthy cluster
-	diskLimit    = 60 * time.Second // for the node to be a member again
+	diskTimeout = 15 * time.Second // for a healthy cluster
+	diskLimit   = 60 * time.Second // for the node to be a member again
 )
 
 // oldDisk restores the folder of a machine from a copy that is some seconds old.
@@ -76,7 +76,7 @@ func (w *world) oldDisks() {
 	if !w.run(w.now + w.between(0, 8*time.Second)) {
 		return
 	}
-	for end := w.now + diskPatience; w.unhealthy() != "" || !w.sameLogs(); {
+	for end := w.now + diskTimeout; w.unhealthy() != "" || !w.sameLogs(); {
 		if w.now >= end || !w.run(w.now+time.Millisecond) {
 			return
 		}
@@ -169,7 +169,7 @@ func (w *world) loseDisk(m *machine, why string, spoil func() error) {
 	if len(w.machines) < 3 {
 		return // one of two has the only copy
 	}
-	for end := w.now + diskPatience; w.unhealthy() != ""; {
+	for end := w.now + diskTimeout; w.unhealthy() != ""; {
 		if w.now >= end || !w.run(w.now+100*time.Millisecond) {
 			return
 		}

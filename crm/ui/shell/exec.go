@@ -123,7 +123,7 @@ func systemctl(ctx context.Context, verb string) error {
 		return hint(fmt.Errorf("this machine has no systemctl to %s quorated with", verb), "run quorated under your service manager")
 	}
 	if out, err := exec.CommandContext(ctx, program, verb, "quorated").CombinedOutput(); err != nil {
-		if why := lastWords(ctx); why != "" && verb == "start" {
+		if why := lastLogError(ctx); why != "" && verb == "start" {
 			return failf("not-running", "systemctl %s quorated: the daemon ended: %s", verb, why)
 		}
 		return failf("program-failed", "systemctl %s quorated: %w: %s", verb, err, strings.TrimSpace(string(out)))
@@ -131,8 +131,8 @@ func systemctl(ctx context.Context, verb string) error {
 	return nil
 }
 
-// lastWords is why the daemon ended, as the journal has it; "" = it has nothing.
-func lastWords(ctx context.Context) (why string) {
+// lastLogError is why the daemon ended, as the journal has it; "" = it has nothing.
+func lastLogError(ctx context.Context) (why string) {
 	program, err := exec.LookPath("journalctl")
 	if err != nil {
 		return ""

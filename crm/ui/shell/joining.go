@@ -233,7 +233,7 @@ func (j *joining) fill(cluster bool, found []string, ask asker) error {
 	case ask == nil:
 		missing = append(missing, failf("bad-usage", "the cluster needs a name: --name NAME"))
 	default:
-		if err := insist(ask, "Name of the cluster", "", &j.name, wrongName); err != nil {
+		if err := askUntilValid(ask, "Name of the cluster", "", &j.name, wrongName); err != nil {
 			return err
 		}
 	}
@@ -246,7 +246,7 @@ func (j *joining) fill(cluster bool, found []string, ask asker) error {
 		if len(found) > 0 {
 			question, preset = "Address of this node, of "+strings.Join(found, ", "), found[0]
 		}
-		if err := insist(ask, question, preset, &address, wrongAddress); err != nil {
+		if err := askUntilValid(ask, question, preset, &address, wrongAddress); err != nil {
 			return err
 		}
 		j.links = []api.Link{{Name: "lan", Address: address}}
@@ -276,8 +276,8 @@ func wrongAddress(text string) string {
 	return fmt.Sprintf("%q is no IP address, such as 10.0.0.1", text)
 }
 
-// insist asks until nothing is wrong with the answer, and says what was.
-func insist(ask asker, question, preset string, answer *string, wrong func(string) string) error {
+// askUntilValid asks until nothing is wrong with the answer, and says what was.
+func askUntilValid(ask asker, question, preset string, answer *string, wrong func(string) string) error {
 	for again := question; ; {
 		text, err := ask(again, preset)
 		if err != nil {
