@@ -289,6 +289,26 @@ func TestStarted_Files(t *testing.T) {
 	}
 }
 
+// An agent that refuses to stop a promoted instance, as ocf:pacemaker:Stateful does, gets a demotion first.
+func TestStopAll_Demotes(t *testing.T) {
+	l := newLab(t)
+	l.write("agents/p/Address", `#!/bin/sh
+s="$OCF_RESKEY_dir/$OCF_RESKEY_addr"
+case "$1" in
+start) echo promoted >"$s";;
+demote) : >"$s";;
+stop) [ ! -s "$s" ] || exit 8; rm -f "$s";;
+monitor) [ -e "$s" ] || exit 7; [ ! -s "$s" ] || exit 8;;
+esac
+`, 0o755)
+	promotable := func(r *agents.Request) { r.Meta = map[string]string{"promoted_max": "1"} }
+	l.want("start", l.ask(agents.OpStart, map[string]string{"addr": "db"}, promotable), agents.RCOK, "db")
+	if err := l.r.StopAll(context.Background(), time.Minute); err != nil {
+		t.Error(err)
+	}
+	l.want("a probe", l.ask(agents.OpMonitor, map[string]string{"addr": "db"}), agents.RCNotRunning)
+}
+
 // All that was started is stopped without a cluster, the newest first, and what cannot be is named.
 func TestStopAll(t *testing.T) {
 	l := newLab(t)

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/agents"
 )
 
-// StopAll stops what was started on this machine, the newest first, each with what it was started with. It is for a node that is
-// in no cluster any more, and needs none. The error names what may still run.
+// StopAll stops what was started on this machine, the newest first, each with what it was started with, and demotes
+// what is promoted before that. It is for a node that is in no cluster any more, and needs none. The error names what may still run.
 func (r *Runner) StopAll(ctx context.Context, timeout time.Duration) error {
 	var failed []error
 	for i, name := range r.cfg.Started.active() {
@@ -22,9 +22,22 @@ func (r *Runner) StopAll(ctx context.Context, timeout time.Duration) error {
 			failed = append(failed, fmt.Errorf("%s: it is not known how it was started", name))
 			continue
 		}
-		req := d.Start.Request
-		req = agents.Request{ID: fmt.Sprintf("stop-all:%d", i), Resource: name, Agent: req.Agent, Operation: agents.OpStop, Timeout: timeout, Node: req.Node}
-		if res := r.run(ctx, req); !res.Ended(&req) {
+		started := d.Start.Request
+		run := func(op agents.Operation) (*agents.Request, agents.Result) {
+			req := agents.Request{ID: fmt.Sprintf("stop-all:%d:%s", i, op), Resource: name, Agent: started.Agent, Operation: op, Timeout: timeout, Node: started.Node}
+			return &req, r.run(ctx, req)
+		}
+		// Agents may refuse to stop a promoted instance. Whatever comes of the demotion, the stop is tried.
+		if started.Meta["promoted_max"] != "" || started.Meta["master_max"] != "" {
+			_, probe := run(agents.OpMonitor)
+			if probe.Status == agents.StatusDone && probe.RC == agents.RCNotRunning {
+				continue
+			}
+			if probe.RC != agents.RCOK && probe.RC != agents.RCDegraded {
+				run(agents.OpDemote)
+			}
+		}
+		if req, res := run(agents.OpStop); !res.Ended(req) {
 			failed = append(failed, fmt.Errorf("%s: %s", name, res.Describe()))
 		}
 	}

@@ -126,8 +126,8 @@ func (r *removal) problem() *server.StateError {
 		Hint: fmt.Sprintf("to take it back: crm cluster token create %s on a node of the cluster, and here: crm cluster join TOKEN", r.Node)}
 }
 
-// stopRemoved stops what still runs on a node that was removed. It does not hold up the node process for long: that tells who asks.
-func stopRemoved(ctx context.Context, p Paths, run *runner.Runner, keeper *watchdog.Keeper, log hclog.Logger) {
+// stopRemoved stops what still runs on a node that was removed. It returns after the given time at the latest, and the stops continue.
+func stopRemoved(ctx context.Context, p Paths, run *runner.Runner, keeper *watchdog.Keeper, timeout time.Duration, log hclog.Logger) {
 	if r, err := p.removal(); r == nil || err != nil {
 		return
 	}
@@ -146,12 +146,12 @@ func stopRemoved(ctx context.Context, p Paths, run *runner.Runner, keeper *watch
 	}()
 	select {
 	case <-done:
-	case <-time.After(removedStopTimeout):
+	case <-time.After(timeout):
 	}
 }
 
-// removedStopTimeout is how long the next node process waits for services to stop.
-const removedStopTimeout = 10 * time.Second
+// removedStopTimeout is how long the next node process waits for services to stop. Clients and agents' tools get no answer meanwhile.
+const removedStopTimeout = 2 * time.Second
 
 // voteTime bounds how long a node that is to be removed may take to give up its vote.
 const voteTime = 10 * time.Second
@@ -343,9 +343,9 @@ func (d *instance) acceptsRemoval(e *command.Entry) bool {
 		return false
 	}
 	d.net.mu.Lock()
-	doubts := d.net.doubts()
+	doubts, alone := d.net.doubts(), len(d.net.layout.members) == 1
 	d.net.mu.Unlock()
-	if doubts == "" && d.net.rivals.warning() == "" {
+	if doubts == "" && d.net.rivals.warning() == "" && (!alone || !d.net.rivals.any()) {
 		return false
 	}
 	d.note("stop", addWho(map[string]any{"actor": e.Actor, "name": d.name}, e.Who))

@@ -31,7 +31,7 @@ const (
 	rivalMemory = 10 * time.Minute
 )
 
-// rivals are the nodes that a recovery has removed and that still run under their old identity.
+// rivals are the nodes that were removed by a recovery or in a split brain, and that still run under their old identity.
 type rivals struct {
 	mu   sync.Mutex // guards seen
 	seen map[membership.NodeID]rival
@@ -43,7 +43,7 @@ type rival struct {
 }
 
 // leftBehind returns the removed members that a recovery did not hear, with the time of the newest such recovery in
-// milliseconds since 1970. Those whose address a member has now are left out.
+// milliseconds since 1970, and those that were removed while they had another history. Those whose address a member has now are left out.
 func leftBehind(s *command.State) (list []command.Member, newest int64) {
 	live := layoutOf(s).members
 	for _, m := range s.Members {
@@ -54,7 +54,7 @@ func leftBehind(s *command.State) (list []command.Member, newest int64) {
 		for _, k := range live {
 			reused = reused || sharesAddress(k.Links, m.Links)
 		}
-		found := false
+		found := m.Diverged && !reused
 		for _, r := range s.Lineage {
 			if !reused && slices.Contains(r.Without, m.NodeID) {
 				found, newest = true, max(newest, r.Time)
@@ -79,12 +79,12 @@ func (n *network) watchRivals(ctx context.Context) {
 		case <-round.C:
 		}
 		s, err := n.d.loop.State(ctx, false)
-		if err != nil || len(s.Lineage) == 0 {
+		if err != nil {
 			continue
 		}
 		list, newest := leftBehind(s)
 		pause := min(time.Since(time.UnixMilli(newest))/100, rivalAskOld)
-		if !n.rivals.keep(list) && time.Since(asked) < pause {
+		if answered := n.rivals.keep(list); len(list) == 0 || !answered && time.Since(asked) < pause {
 			continue
 		}
 		asked = time.Now()
@@ -144,6 +144,13 @@ func (r *rivals) answered(m *command.Member, err error, now time.Time) bool {
 
 func (v rival) certain() bool { return v.last.Sub(v.first) >= rivalAfter }
 
+// any reports whether a removed node has answered, even if not for long enough to be reported.
+func (r *rivals) any() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.seen) > 0
+}
+
 // warning returns the report for the status; "" means that there is no rival.
 func (r *rivals) warning() string {
 	r.mu.Lock()
@@ -158,7 +165,7 @@ func (r *rivals) warning() string {
 		return ""
 	}
 	slices.Sort(names)
-	return api.SplitBrain + fmt.Sprintf("a recovery removed %s from this cluster, but the daemon runs on there with another history, and "+
+	return api.SplitBrain + fmt.Sprintf("%s was removed from this cluster, but the daemon runs on there with another history, and "+
 		"%s", strings.Join(names, ", "), chooseSide)
 }
 

@@ -161,7 +161,9 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	defer socket.Close()
+	// It is closed early when no node process is to come, or else the tools that agents call in their last stops would wait for one.
+	closeSocket := sync.OnceFunc(func() { _ = socket.Close() })
+	defer closeSocket()
 	if err := keepLastRecords(p); err != nil {
 		log.Warn("last records of the audit log", "error", err)
 	}
@@ -212,16 +214,18 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		log.Warn("systemd is not notified of the start", "error", err)
 	}
 	for again := true; again; {
-		stopRemoved(ctx, p, run, keeper, log)
+		stopRemoved(ctx, p, run, keeper, removedStopTimeout, log)
 		err = sup.Run(ctx, signals)
 		end := (*runner.FinalError)(nil)
 		again = errors.As(err, &end) && end.Code == exitRemoved
 		if again && end.Stopping {
-			stopRemoved(ctx, p, run, keeper, log)
+			closeSocket()
+			stopRemoved(ctx, p, run, keeper, fencedStop, log)
 			again, err = false, nil
 		}
 	}
 	if end := (*runner.FinalError)(nil); errors.As(err, &end) && (end.Code == exitFenced || end.Code == exitPanic) {
+		closeSocket()
 		err = &ConfigError{cfg.fenced(ctx, p, end.Code == exitPanic, run, launcher, keeper, log)}
 	}
 	if err := notify("STOPPING=1"); err != nil {
