@@ -516,7 +516,7 @@ func (f *fencer) finish(o *fenceOrder, a fencing.Answer) {
 	f.n.note(level, "fencing ended", "target", o.p.Target, "action", o.p.FenceOp, "ok", a.OK, "late", a.Late, "devices", res.Device, "detail", detail,
 		"took", a.Ended.Sub(a.Started))
 	f.n.member.Finished(o.p.ID, res)
-	f.n.votes.fencingEnded(&o.p, a.OK && !a.Late, detail, o.running)
+	f.n.votes.fencingEnded(&o.p, a.OK, detail, o.running)
 }
 
 // joinErrors puts problems into one text. What went wrong several times in a row is told once, with the number.

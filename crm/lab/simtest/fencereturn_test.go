@@ -52,16 +52,16 @@ func TestFencing_BackAndTheDeviceRefuses(t *testing.T) {
 	})
 }
 
-// A process that stood still goes on before a slow device has switched its machine off. One of two voters is taken
-// back then, and that costs a second fencing, but no third.
+// A process that stood still goes on before a slow device has switched its machine off. One of two voters is taken back then. The
+// late answer of the device proves that this very process is off, so there is no second fencing.
 func TestFencing_SameBootBeforeTheDevice(t *testing.T) {
-	for _, c := range []struct{ nodes, fencings int }{{2, 2}, {3, 1}} {
-		cfg := Config{Seed: 1, Nodes: c.nodes, kind: fenceStatus, script: func(w *world) {
+	for _, nodes := range []int{2, 3} {
+		cfg := Config{Seed: 1, Nodes: nodes, kind: fenceStatus, script: func(w *world) {
 			_, m := w.pair()
 			w.power.slow, w.power.boots = 20*time.Second, 2*time.Second
 			m.proc.pause(6 * time.Second)
 			w.run(w.now + 75*time.Second)
-			w.want(w.hits["switch asked"] == c.fencings, "%d fencings, want %d", w.hits["switch asked"], c.fencings)
+			w.want(w.hits["switch asked"] == 1, "%d fencings, want one", w.hits["switch asked"])
 			w.want(m.proc != nil && m.proc.joined, "%s has not joined after its fencing", m.name)
 			w.power.slow = 0
 		}}

@@ -1,8 +1,11 @@
 package simtest
 
 import (
+	"cmp"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/agents"
 )
 
 // TestMigration_SourceIsLost: the source of a live migration is cut off, and the service reaches the target before the source is fenced. A stop
@@ -26,6 +29,31 @@ func TestMigration_SourceIsLost(t *testing.T) {
 			w.run(w.now + 39*time.Second)
 			holders := w.ledger.holders("vm")
 			w.want(len(holders) == 1 && holders[0] != target, "vm runs on %v", holders)
+		}}
+		fail(t, simulate(t, cfg), cfg)
+	}
+}
+
+// A live migration is completed although the cluster has come to prefer another target, also when a decision falls between its steps.
+func TestMigration_AnotherTargetMeanwhile(t *testing.T) {
+	for seed := uint64(1); seed <= 8; seed++ {
+		cfg := Config{Seed: seed, Nodes: 4, kind: fenceStatus, script: func(w *world) {
+			source := w.holder("vm")
+			w.thinking, w.migrates = maxThinking, 5*time.Second // the clients keep the leader deciding
+			target := ""
+			operations := w.watch(func(s *seen, _ *time.Duration, _ *agents.ExitCode) {
+				target = cmp.Or(target, s.req.Meta["migrate_target"])
+			})
+			w.operator.standby(source.name, true)
+			if !w.reach(10*time.Second, "vm migrates", func() bool { return target != "" }) {
+				return
+			}
+			w.operator.ban("vm", target, true)
+			w.run(w.now + 20*time.Second)
+			w.migrates = 0
+			w.want(len(operations.of("start", "vm", "")) == 0, "vm was restarted")
+			on := w.ledger.holders("vm")
+			w.want(len(on) == 1 && on[0] != source.name && on[0] != target, "vm runs on %v", on)
 		}}
 		fail(t, simulate(t, cfg), cfg)
 	}

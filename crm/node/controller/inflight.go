@@ -109,6 +109,7 @@ func (l *Leader) stillToDo(t *tail, former, arrived map[string]bool, wishes map[
 	}
 	begun, open, left := map[string]bool{}, map[string]bool{}, map[string]uint64{}
 	names := map[string]bool{}
+	sent, awaited := map[string]bool{}, map[string]bool{} // both hold between the steps of a live migration
 	for a, state := range t.progress.All() {
 		if a.Kind == transition.PseudoEvent || a.Resource == nil || number(a, "CRM_meta_interval") > 0 || a.Task == "cancel" {
 			continue
@@ -120,6 +121,9 @@ func (l *Leader) stillToDo(t *tail, former, arrived map[string]bool, wishes map[
 		names[name] = true
 		family := l.family(name)
 		begun[family] = begun[family] || arrived[name] || state == transition.Running || state == transition.Confirmed && a.Task == "notify"
+		sent[name] = sent[name] || a.Task == "migrate_to" && state == transition.Confirmed
+		awaited[name] = awaited[name] || (a.Task == "migrate_from" || a.Task == "stop") && state == transition.Waiting
+		begun[family] = begun[family] || sent[name] && awaited[name]
 		open[family] = open[family] || state == transition.Running || state == transition.Waiting
 		if state == transition.Waiting && a.Task != "notify" {
 			left[family] += hashOf(a.Task, name, a.Node, a)
