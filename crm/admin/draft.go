@@ -42,10 +42,8 @@ func (v *View) With(doc *cib.Document) *View {
 		out.Document = doc
 		return &out
 	}
-	st, stored := *v.State, *v.State.Document
-	stored.Config = doc.Config
-	st.Document = &stored
-	out.State, out.Document = &st, command.PolicyDocument(&st, v.Leader)
+	out.State = v.State.WithConfiguration(&doc.Config, time.Now().UnixMilli())
+	out.Document = command.PolicyDocument(out.State, v.Leader)
 	return &out
 }
 

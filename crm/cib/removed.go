@@ -3,8 +3,12 @@ package cib
 // For a decision, the history of a resource that is not configured any more has attributes in Extra that say how it was to be stopped.
 // Other cluster managers write none of them.
 
-// RemovedAfter lists the resources that stop before this one, separated by spaces.
-const RemovedAfter = "removed-stop-after"
+// RemovedAfter lists the resources that stop before this one, and RemovedBefore those that stay configured and stop after it. Their
+// ids are separated by spaces.
+const (
+	RemovedAfter  = "removed-stop-after"
+	RemovedBefore = "removed-stop-before"
+)
 
 // RemovedOperations and RemovedOptions are the operations, and the attributes of them, that RemovedOption names.
 var (

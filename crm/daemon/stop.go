@@ -7,7 +7,6 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
-	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -40,7 +39,7 @@ func (d *instance) proposeStopAll(ctx context.Context, actor string) error {
 	if s.Feature < command.Level4 {
 		return &server.RefusedError{Err: errors.New("below feature level 4 members may not obey a stop of the whole cluster: stop each by itself")}
 	}
-	e := node.StopAll(s)
+	e := command.StopAll(s)
 	e.Actor = actor
 	_, out, err := d.loop.Propose(ctx, e)
 	if err == nil && out.Err != nil {

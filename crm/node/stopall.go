@@ -8,21 +8,7 @@ import (
 	"github.com/quorate/quorate/membership"
 )
 
-// The whole cluster is stopped by one log entry, which has every member that is online as leaving. So the first decision after it moves no
-// service to a node that is about to stop as well, and the voters stay as they are for the next start.
-
-// StopAll is that entry. Unlike the facts that a leader reports, these name the process that is meant: it begins to leave when it applies them.
-func StopAll(s *command.State) *command.Entry {
-	var facts []command.NodeFact
-	for _, m := range s.Members {
-		if m.Online && !m.Removed {
-			facts = append(facts, command.NodeFact{Name: m.Name, Change: command.NodeLeaving, Incarnation: m.Incarnation})
-		}
-	}
-	return &command.Entry{Kind: command.KindNodes, Nodes: &command.Nodes{Facts: facts}}
-}
-
-// obeyStopAll begins to leave if an entry asks this process to.
+// obeyStopAll begins to leave if the entry of command.StopAll asks this process to.
 func (n *Node) obeyStopAll(outcomes []command.Outcome) {
 	own := command.NodeFact{Name: n.cfg.Name, Change: command.NodeLeaving, Incarnation: uint64(n.cfg.Incarnation)}
 	for i := range outcomes {

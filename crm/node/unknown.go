@@ -31,7 +31,10 @@ func (n *Node) lookForUnknown() {
 		return
 	}
 	n.found.index = s.Index
-	n.found.list = slices.DeleteFunc(n.found.list, func(f Found) bool { return inHistory(s, n.cfg.Name, f.Resource) })
+	n.found.list = slices.DeleteFunc(n.found.list, func(f Found) bool {
+		c := s.Claim(f.Resource, n.cfg.Name)
+		return inHistory(s, n.cfg.Name, f.Resource) || c != nil && c.State == command.ClaimGivenUp
+	})
 	if len(n.found.list) == 0 {
 		return
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/simulate"
+	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
 
@@ -106,7 +107,7 @@ func settle(in policy.Input, decided func(d *policy.Decision)) (policy.Input, er
 		if x.Terminated {
 			return in, errors.New("the cluster would wait for ever: a transition has actions that can never begin")
 		}
-		in.Document = withAgents(x.Document, d.Graph)
+		in.Document = withDeletions(withAgents(x.Document, d.Graph), d.Graph)
 	}
 	return in, fmt.Errorf("the cluster would not come to rest: it still changes things after %d transitions", maxRounds)
 }
@@ -133,6 +134,19 @@ func withAgents(doc *cib.Document, g *transition.Graph) *cib.Document {
 			at := ed.History(node, old.ID, cib.ResourceHistory{ID: old.ID})
 			h := &ed.State(node).History[at]
 			h.Class, h.Provider, h.Type = r.Class, r.Provider, r.Type
+		}
+	}
+	return ed.Document()
+}
+
+// withDeletions erases the histories of removed resources that a graph deletes. The simulation keeps them, so that they would be
+// deleted in each round.
+func withDeletions(doc *cib.Document, g *transition.Graph) *cib.Document {
+	ed, configured := cib.NewEditor(doc), command.ConfiguredIn(&doc.Config)
+	for i := range g.Synapses {
+		a := &g.Synapses[i].Action
+		if a.Resource != nil && (a.Task == "delete" || a.Task == "lrm_delete") && !configured(a.Resource.ID) {
+			ed.DeleteHistory(ed.Node(a.Node, a.NodeID), a.Resource.ID)
 		}
 	}
 	return ed.Document()

@@ -35,7 +35,7 @@ func (o *Outlook) claims() (out []notice) {
 		out = append(out, o.leftRunning(node, left[node]))
 	}
 	for _, node := range slices.Sorted(maps.Keys(unprobed)) {
-		out = append(out, unprobedNotice(node, unprobed[node]))
+		out = append(out, unprobedNotice(node, o.Cluster.NodeByName(node).Online, unprobed[node]))
 	}
 	return append(out, o.refusedStarts()...)
 }
@@ -51,17 +51,22 @@ func (o *Outlook) leftRunning(node string, resources []string) notice {
 	return n
 }
 
-func unprobedNotice(node string, claims []*command.Claim) notice {
+func unprobedNotice(node string, online bool, claims []*command.Claim) notice {
 	var resources []string
 	for _, c := range claims {
 		resources = append(resources, c.Resource)
 	}
 	id, _, _ := strings.Cut(resources[0], ":")
-	return notice{Level: levelAct, Node: node, Resource: id,
+	n := notice{Level: levelAct, Node: node, Resource: id,
 		What: fmt.Sprintf("%s may still run on %s, which cannot probe it (%s)", admin.Some(resources), node, claims[0].Reason),
 		Does: "It may continue or be restarted where it ran, and is neither started nor promoted on another node. " +
-			"If it is down for that and " + node + " goes offline, that node is fenced.",
+			"If it is down for that alone and " + node + " goes offline, that node is fenced.",
 		Do: fmt.Sprintf("Fix that on %s. If it does not run there, confirm that instead: crm resource clearstate %s %[1]s", node, id)}
+	if !online {
+		n.Does = "It is neither started nor promoted on another node."
+		n.Do = fmt.Sprintf("Run crm cluster start on %s. If it does not run there, confirm that instead: crm resource clearstate %s %[1]s", node, id)
+	}
+	return n
 }
 
 // refusedStarts reports the alarm of a leader whose decision the dispatch check has refused.

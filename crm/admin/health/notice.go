@@ -160,6 +160,12 @@ func (o *Outlook) unclean(n *model.Node) notice {
 			}
 		}
 	}
+	if !n.Online && n.State != nil && n.State.Expected == "down" {
+		out.What = strings.Replace(out.What, " does not answer", " has stopped and left managed resources running", 1)
+		if out.Level == levelAct {
+			out.Do = fmt.Sprintf("Run crm cluster start on %s. If that is not possible: %s", n.Name, out.Do)
+		}
+	}
 	return out
 }
 

@@ -5,18 +5,20 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/policy"
 )
 
 // Weakening says, in a sentence each, which protection the services of a cluster have before a change and lack after it.
 // Their places are compared in a small cluster only: in a large one that would hold up each command.
 func Weakening(before, after *admin.View, now time.Time) (texts []string) {
+	texts = fencedAfter(before, after, now)
 	fresh, _ := exposuresOf(after, now)
 	if len(fresh) == 0 {
-		return nil
+		return texts
 	}
 	standing, wanted := exposuresOf(before, now)
 	if len(wanted) == 0 {
-		return nil
+		return texts
 	}
 	known := map[exposure]bool{}
 	for _, e := range standing {
@@ -33,6 +35,24 @@ func Weakening(before, after *admin.View, now time.Time) (texts []string) {
 	})
 	for _, n := range describe(fresh) {
 		texts = append(texts, "after this change: "+n.What)
+	}
+	return texts
+}
+
+// fencedAfter tells of the nodes that have stopped in order and that a change gets fenced, such as the end of their maintenance.
+func fencedAfter(before, after *admin.View, now time.Time) (texts []string) {
+	if before.State == nil || len(before.State.UnsettledClaims()) == 0 {
+		return nil
+	}
+	was, err := policy.State(before.Input(now))
+	will, laterErr := policy.State(after.Input(now))
+	if err != nil || laterErr != nil {
+		return nil // the change itself is refused for it
+	}
+	for _, n := range will.Nodes {
+		if old := was.NodeByName(n.Name); n.Unclean && old != nil && !old.Unclean && !old.Online {
+			texts = append(texts, "after this change: "+n.Name+" is fenced, since it is offline and may still run what is managed then")
+		}
 	}
 	return texts
 }

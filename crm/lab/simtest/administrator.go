@@ -121,6 +121,7 @@ func (o *operator) manageAll() {
 		o.unmanage(id, false)
 	}
 	o.maintainCluster(false)
+	o.targetRole(true)
 	if o.renamed {
 		o.rename(renamedSolo, "solo")
 	}
@@ -218,11 +219,7 @@ func (w *world) remove(m *machine) {
 			return
 		}
 		w.hit("node removed")
-		for _, name := range sortedServices(m) {
-			if m.services[name].active {
-				w.violate("I2", "%s was removed while %s is active on it", m.name, name)
-			}
-		}
+		w.nothingActive(m, "removed")
 		m.powerOff("it is installed anew")
 		m.disk, m.raft, m.shown, m.diskLost = simdisk.New(), 0, 0, true
 		w.join(m, nil)

@@ -165,7 +165,9 @@ func (l *ledger) left(m *machine) {
 	for _, name := range l.order {
 		r := l.rows[name]
 		justArrived := m.proc.n.Alone() && r.arrived != 0 && l.w.now < r.arrived+arrivalLimit
-		if r.active[m.name] && !m.proc.leavesAlone(name) && !justArrived {
+		claimed := slices.ContainsFunc(m.proc.n.State().ClaimedOn(m.name), func(id string) bool { return serviceOf(id) == strings.TrimSuffix(name, "/promoted") })
+		wasLeftAlone := claimed && l.w.leftAlone() // the maintenance may have ended after the node was let go
+		if r.active[m.name] && !m.proc.leavesAlone(name) && !wasLeftAlone && !justArrived {
 			l.w.violate("I2", "%s has left while %s is active on it", m.name, name)
 		}
 	}

@@ -46,6 +46,8 @@ type checker struct {
 	core    core
 	calm    bool // no fault has happened yet, or for minutes, so that no fencing may
 	fences  int  // seen so far
+	// provided is when each exclusive service was last seen to work.
+	provided map[string]time.Duration
 }
 
 // stateSummary is what two states of one index must share. The whole is compared when the cluster is at rest.

@@ -1,10 +1,16 @@
 package simtest
 
 import (
+	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/health"
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -81,35 +87,131 @@ func TestClaims_WithoutFencing(t *testing.T) {
 	})
 }
 
-// A service that was left running keeps its successor under a new name from starting.
-func TestClaims_RenamedWhileLeftRunning(t *testing.T) {
-	withPowerSwitch(t, 3, func(w *world) {
-		m := w.holder("solo")
-		w.operator.maintainNode(m.name, true)
-		w.run(w.now + 2*time.Second)
-		m.leavesForGood()
-		w.run(w.now + 10*time.Second)
-		w.renameSolo()
-		w.run(w.now + 20*time.Second)
-	})
+// editedSolo defines the service solo under its other name, with one more parameter.
+func editedSolo() string {
+	return strings.Replace(primitive(renamedSolo), "<operations>", `<instance_attributes id="p">`+
+		`<nvpair id="p1" name="where" value="solo"/><nvpair id="p2" name="debug" value="true"/></instance_attributes><operations>`, 1)
 }
 
-// A service that is renamed during maintenance is found under its new name, and stopped under its old one afterwards. It is started
-// again at once, without waiting for a monitor to fail.
+// A service that was left running keeps its successor under a new name from starting, also if that has other parameters.
+func TestClaims_RenamedWhileLeftRunning(t *testing.T) {
+	for _, steps := range []string{"rename", "rename and edit", "delete and add", "edit and add", "into a clone"} {
+		t.Run(steps, func(t *testing.T) {
+			withPowerSwitch(t, 3, func(w *world) {
+				m := w.holder("solo")
+				w.operator.maintainNode(m.name, true)
+				w.run(w.now + 2*time.Second)
+				m.leavesForGood()
+				w.run(w.now + 10*time.Second)
+				w.operator.renamed = true
+				switch steps {
+				case "rename":
+					w.operator.rename("solo", renamedSolo)
+				case "rename and edit":
+					w.define(editedSolo(), "solo")
+				case "edit and add":
+					w.define(primitive("solo"))
+					w.run(w.now + 2*time.Second)
+					w.define(editedSolo())
+					defer w.define(editedSolo(), "solo")
+				case "into a clone":
+					w.define(`<clone id="one"><meta_attributes id="m"><nvpair id="m1" name="clone-max" value="1"/></meta_attributes>`+editedSolo()+`</clone>`, "solo")
+					defer w.define(editedSolo(), "one")
+				default:
+					w.define("", "solo")
+					w.run(w.now + 2*time.Second)
+					w.define(editedSolo())
+				}
+				w.run(w.now + 20*time.Second)
+				w.want(w.newestState().Claim(renamedSolo, m.name).Holds(), "the new name has no claim on %s", m.name)
+				w.want(len(w.power.log) == 0, "a node was fenced during maintenance")
+			})
+		})
+	}
+}
+
+// Below feature level 4 nothing can record what a node in maintenance leaves running, so it is let go only when the maintenance ends.
+func TestClaims_NoLeaveBelowTheirLevel(t *testing.T) {
+	for _, nodes := range []int{2, 3} {
+		cfg := Config{Seed: 1, Nodes: nodes, kind: fenceStatus, level: command.Level3, script: func(w *world) {
+			m := w.holder("solo")
+			w.want(w.newestState().Feature == command.Level3, "the cluster has level %d", w.newestState().Feature)
+			w.operator.maintainNode(m.name, true)
+			w.run(w.now + 2*time.Second)
+			m.leavesForGood()
+			w.run(w.now + 20*time.Second)
+			w.want(m.proc != nil, "%s has left", m.name)
+			w.operator.maintainNode(m.name, false)
+			w.run(w.now + 20*time.Second)
+			w.want(m.proc == nil && w.unserved() == "" && len(w.power.log) == 0, "no orderly leave: %s %v", w.unserved(), w.power.log)
+		}}
+		fail(t, simulate(t, cfg), cfg)
+	}
+}
+
+// A service that is renamed while the cluster leaves it alone goes on running, also when its daemon is restarted later.
 func TestClaims_RenamedDuringMaintenance(t *testing.T) {
+	for name, leaveAlone := range map[string]func(w *world, on bool){
+		"cluster": func(w *world, on bool) { w.operator.maintainCluster(on) },
+		"node":    func(w *world, on bool) { w.operator.maintainNode(w.ledger.row("solo").last, on) },
+		"unmanaged": func(w *world, on bool) {
+			w.operator.unmanage(map[bool]string{true: "solo", false: renamedSolo}[on], on)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withPowerSwitch(t, 3, func(w *world) {
+				m, operations := w.holder("solo"), w.watch(nil)
+				w.operator.pin("solo")
+				leaveAlone(w, true)
+				w.run(w.now + 2*time.Second)
+				w.operator.renamed = true
+				w.operator.rename("solo", renamedSolo)
+				w.run(w.now + 3*time.Second)
+				w.operator.handsOff.reasons["unmanaged "+renamedSolo] = name == "unmanaged"
+				leaveAlone(w, false)
+				w.run(w.now + 5*time.Second)
+				clear(w.operator.handsOff.reasons)
+				m.kill(true)
+				m.restart(50 * time.Millisecond)
+				w.run(w.now + 10*time.Second)
+				w.want(len(operations.of("stop", "solo", "")) == 0 && w.unserved() == "", "the service was stopped: %s", w.unserved())
+				w.want(w.newestState().Claim(renamedSolo, m.name).Holds(), "the new name has no claim on %s", m.name)
+			})
+		})
+	}
+}
+
+// pin keeps a primitive from being moved for the sake of balance.
+func (o *operator) pin(id string) {
+	o.do("pin", func(s *command.State) *command.Entry {
+		obj, _ := cib.FindObject(&s.Document.Config, cib.KindResource, id)
+		obj = obj.Clone()
+		obj.Resource.Meta = append(obj.Resource.Meta, cib.AttributeSet{ID: "pin", Pairs: []cib.NVPair{{ID: "pin-1", Name: "resource-stickiness", Value: "100"}}})
+		return config(s, cib.Change{Kind: cib.KindResource, ID: id, Object: &obj})
+	}, nil)
+}
+
+// A service that gets another name and other parameters is active under both names. If it is to move, its two stops do not overlap.
+func TestClaims_RenamedDuringMaintenanceAndMoved(t *testing.T) {
 	withPowerSwitch(t, 3, func(w *world) {
+		m := w.holder("solo")
 		w.operator.maintainCluster(true)
 		w.run(w.now + 2*time.Second)
 		w.operator.renamed = true
-		w.operator.rename("solo", renamedSolo)
+		w.define(editedSolo(), "solo")
 		w.run(w.now + 2*time.Second)
+		w.operator.standby(m.name, true)
+		w.run(w.now + 2*time.Second)
+		var ends time.Duration
+		w.watch(func(s *seen, took *time.Duration, _ *agents.ExitCode) {
+			if s.what() == "stop" && s.req.Resource == "solo" {
+				w.want(w.now >= ends, "two stops of the service run on %s at the same time", s.node)
+				ends = w.now + *took
+			}
+		})
 		w.operator.maintainCluster(false)
 		w.run(w.now + 10*time.Second)
-		w.want(w.unserved() == "", "%s", w.unserved())
-		for _, st := range w.newestState().Document.Status.Nodes {
-			_, failed := cib.Value(st.Attributes, "fail-count-"+renamedSolo+"#monitor_2000")
-			w.want(!failed, "a monitor had to find out on %s that the service was stopped", st.Name)
-		}
+		w.want(w.unserved() == "" && w.holder("solo") != m, "solo has not moved: %s", w.unserved())
 	})
 }
 
@@ -197,4 +299,56 @@ func TestClaims_TargetIsCutOff(t *testing.T) {
 		w.run(w.now + 29*time.Second)
 		w.want(!slices.Contains(w.ledger.holders("vm"), target), "vm still runs on %s, which has no quorum", target)
 	})
+}
+
+// Whoever ends the maintenance of a node that has stopped is told beforehand that this gets it fenced.
+func TestClaims_EndOfMaintenanceWarns(t *testing.T) {
+	withPowerSwitch(t, 3, func(w *world) {
+		m := w.holder("solo")
+		managed := w.newestState().Document
+		w.operator.maintainNode(m.name, true)
+		w.run(w.now + 2*time.Second)
+		m.leavesForGood()
+		w.run(w.now + 10*time.Second)
+		view := admin.NewView(w.newestState(), nil, w.leader().name)
+		warnings := strings.Join(health.Weakening(view, view.With(managed), epoch.Add(w.now)), "\n")
+		w.want(strings.Contains(warnings, m.name+" is fenced"), "warnings: %q", warnings)
+	})
+}
+
+// The stop of the whole cluster is refused where a managed resource would wait for an unmanaged one for ever.
+func TestStopAll_RefusedWhereItWouldHang(t *testing.T) {
+	withPowerSwitch(t, 2, func(w *world) {
+		check := func() error {
+			return ops.CheckStopAll(t.Context(), admin.NewView(w.newestState(), nil, w.leader().name))
+		}
+		w.want(check() == nil, "at rest: %v", check())
+		unmanaged := `<meta_attributes id="m"><nvpair id="m1" name="is-managed" value="false"/></meta_attributes><operations>`
+		w.define(`<group id="c-g">` + primitive("c-1") + primitive("c-2") + `</group>`)
+		w.finish()
+		w.define(`<group id="c-g">` + primitive("c-1") + strings.Replace(primitive("c-2"), "<operations>", unmanaged, 1) + `</group>`)
+		w.finish()
+		w.want(check() != nil && strings.Contains(check().Error(), "c-1 cannot stop"), "with an unmanaged member: %v", check())
+		w.operator.maintainCluster(true)
+		w.run(w.now + 2*time.Second)
+		w.want(check() == nil, "in maintenance: %v", check())
+		w.define("", "c-g")
+	})
+}
+
+// The random faults can tell: below feature level 4, where a cluster decides by its history alone as the releases do, each of these
+// sets has a service run twice.
+func TestMutation_WithoutClaims(t *testing.T) {
+	for _, faults := range [][]string{{"cluster maintenance"}, {"unmanage"}, {"runner dies", "slow agents", "ban", "standby"}} {
+		found := false
+		for seed := uint64(1); seed <= 30 && !found; seed++ {
+			cfg := usual(seed)
+			cfg.Only, cfg.level = faults, command.Level3
+			var v *Violation
+			found = errors.As(simulate(t, cfg).Err, &v) && (v.Invariant == "I1" || v.Invariant == "I12")
+		}
+		if !found {
+			t.Errorf("no seed with the faults %q has a service run twice", faults)
+		}
+	}
 }

@@ -197,7 +197,9 @@ type operator struct {
 	planned int // changes that are still to come
 
 	handsOff handsOff
-	renamed  bool // the resource solo may have its other name
+	renamed  bool     // the resource solo may have its other name
+	stopped  bool     // the resource stoppedResource may have the target role Stopped
+	aliased  *machine // is being given another name and its own again; other requests wait meanwhile
 }
 
 // later plans a change.
@@ -254,7 +256,7 @@ func (o *operator) try(j *job) {
 			p = m.proc
 		}
 	}
-	if p == nil {
+	if p == nil || o.aliased != nil && j.name != renameNodeJob {
 		again(500 * time.Millisecond)
 		return
 	}

@@ -302,6 +302,27 @@ func TestRemovedGroupStopsInOrder(t *testing.T) {
 	}
 }
 
+// The last member of a group is removed, and the rest is to restart: that waits for its stop.
+func TestRemovedMemberStopsBeforeTheRest(t *testing.T) {
+	scriptedOf(t, 3, func(w *world) {
+		const slow = 10 * time.Second
+		j := w.watch(func(s *seen, took *time.Duration, _ *agents.ExitCode) {
+			if s.what() == "stop" && s.req.Resource == "c-2" {
+				*took = slow
+			}
+		})
+		w.define(`<group id="c-g">` + primitive("c-1") + primitive("c-2") + `</group>`)
+		w.finish()
+		changed := `<instance_attributes id="c-1-p"><nvpair id="c-1-w" name="of" value="other"/></instance_attributes><operations>`
+		w.define(`<group id="c-g">` + strings.Replace(primitive("c-1"), "<operations>", changed, 1) + `</group>`)
+		w.finish()
+		removed, stays := j.of("stop", "c-2", ""), j.of("stop", "c-1", "")
+		w.want(len(removed) == 1 && len(stays) == 1 && removed[0].at+slow <= stays[0].at, "the stops are out of order: %v, %v", removed, stays)
+		w.scriptAgent = nil
+		w.define("", "c-g")
+	})
+}
+
 // A removed resource whose stop fails is blocked if its on-fail said so, and what was to stop after it runs on.
 func TestRemovedKeepsOnFail(t *testing.T) {
 	scriptedOf(t, 3, func(w *world) {
@@ -335,7 +356,7 @@ func TestStopAll(t *testing.T) {
 				}
 			})
 			voters, left, alone := w.voters(), w.hits["node left"], w.hits["own stop"]
-			w.operator.do("stop of the cluster", func(s *command.State) *command.Entry { return node.StopAll(s) }, nil)
+			w.operator.do("stop of the cluster", func(s *command.State) *command.Entry { return command.StopAll(s) }, nil)
 			w.reach(time.Minute, "all nodes have left", func() bool { return w.hits["node left"] >= left+nodes })
 			w.scriptAgent = nil
 			for _, s := range *j {

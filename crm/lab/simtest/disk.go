@@ -204,7 +204,7 @@ func (w *world) unhealthy() string {
 		switch p := m.proc; {
 		case p == nil:
 			return m.name + " does not run"
-		case m.diskFails || m.hangs || m.diskLost && !p.n.Fresh() || w.now < p.pausedUntil || p.leaving:
+		case m.diskFails || m.hangs || m.replacing || m.diskLost && !p.n.Fresh() || w.now < p.pausedUntil || p.leaving:
 			return m.name + " is not well"
 		case !p.n.Fresh():
 			return m.name + " is not caught up"

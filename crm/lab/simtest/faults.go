@@ -63,6 +63,12 @@ var faultTable = []fault{
 	{"remove", (*world).removeLost},
 	{"rename", (*world).renameSolo},
 	{"restore", (*world).restore},
+	{"rename node", (*world).renameNode},
+	{"stop resource", (*world).stopResource},
+	{"fail resource", (*world).failResource},
+	{"fence by hand", (*world).fenceByHand},
+	{"clearstate", (*world).confirmOff},
+	{"stop all", (*world).stopCluster},
 }
 
 // peace changes the cluster without any fault.

@@ -186,7 +186,7 @@ func (m *machine) powerOff(why string) {
 // start starts the node process, if there is a log to start from.
 func (m *machine) start() {
 	w := m.w
-	if !m.on || m.proc != nil || m.raft == 0 || m.noProcess {
+	if !m.on || m.proc != nil || m.raft == 0 || m.noProcess || w.operator.aliased == m {
 		return
 	}
 	log, err := m.disk.Open()

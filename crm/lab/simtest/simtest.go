@@ -25,6 +25,7 @@
 //   - I20 no fencing before the first fault or minutes after the last, nor of a machine that boots after all have lost their power
 //   - I30 a write of an agent to its node's attribute is answered in time and visible at once; it reaches the log once, in order, and before a promotion
 //   - I22 no decision wants a start that the dispatch check refuses
+//   - I23 the verdict is not healthy while a service has been down for longer than it takes to notice
 //
 // A failing run is shown with the fewest faults with which it still fails (Shrink).
 //
@@ -35,6 +36,7 @@
 package simtest
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -86,6 +88,8 @@ type Config struct {
 	watchdogs bool
 	// defaultPolicy leaves no-quorum-policy out of the configuration.
 	defaultPolicy bool
+	// level is the feature level of the cluster; 0 = the newest.
+	level uint32
 
 	Replica replica.Config // settings of raft; identity and storage are filled in
 	Verbose bool           // debug notes in the trace
@@ -120,7 +124,7 @@ func Run(cfg Config) *Report {
 	w.operations = newOperations(w)
 	w.operator.w = w
 	w.checks = checker{w: w, acting: map[uint64]string{}, votes: map[[2]uint64]uint64{}, states: map[uint64]stateSummary{},
-		whole: map[uint64]uint64{}, decided: map[[2]uint64]uint64{}, calm: true}
+		whole: map[uint64]uint64{}, decided: map[[2]uint64]uint64{}, provided: map[string]time.Duration{}, calm: true}
 	w.scenario()
 	r := &Report{Err: w.err, Hash: w.hash, Trace: w.trace(), Virtual: w.now, Events: w.evts, Hits: w.hits, Steps: w.steps, Fenced: len(w.power.log)}
 	for _, c := range w.clients {
@@ -175,6 +179,7 @@ func (w *world) scenario() {
 	w.found()
 	w.every(time.Second, w.checks.stops)
 	w.every(time.Second, w.checks.liveness)
+	w.every(time.Second, w.checks.verdict)
 	if !w.settle(joinLimit, "after all nodes joined") {
 		return
 	}
@@ -244,7 +249,7 @@ func (w *world) found() {
 	doc := w.document()
 	entry := command.Entry{Kind: command.KindBootstrap, Actor: "uid:0", Origin: "n1", Time: epoch.UnixMilli(), Bootstrap: &command.Bootstrap{
 		ClusterID: "simulated", Name: "sim", CA: []byte{1}, Config: doc,
-		First: command.MemberAdd{Name: "n1", Key: []byte{1}, Links: w.machines[0].addresses(), Feature: command.FeatureLevel},
+		First: command.MemberAdd{Name: "n1", Key: []byte{1}, Links: w.machines[0].addresses(), Feature: cmp.Or(w.cfg.level, command.FeatureLevel)},
 	}}
 	data, err := entry.Encode()
 	if err != nil {

@@ -5,32 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/crm/admin"
-	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/api"
 )
 
-// verdictDelay is how long a fault may go unnoticed: the dead time, a monitor's interval, and an election.
-const verdictDelay = 8 * time.Second
-
 // verdict is what the leader says of the cluster, or nil if there is none.
 func (w *world) verdict() *api.Verdict {
-	m := w.leader()
-	if m == nil {
-		return nil
+	if m := w.leader(); m != nil {
+		return m.proc.verdict()
 	}
-	view := admin.NewView(m.proc.n.State(), &api.Local{Node: m.name, Leader: m.name, Quorate: true}, m.name)
-	v, err := health.Judge(view, m.proc.wall())
-	w.want(err == nil, "the verdict: %v", err)
-	return v
-}
-
-// provided reports whether a service really works on some machine.
-func (w *world) provided(name string) bool {
-	return slices.ContainsFunc(w.machines, func(m *machine) bool {
-		s := m.services[name]
-		return m.on && s != nil && s.active && s.settled && !s.broken
-	})
+	return nil
 }
 
 // Goal: the verdict agrees with the truth. Method: faults that keep services down; once the detection time has passed,
@@ -55,7 +38,7 @@ func TestVerdict_AgainstTheTruth(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cfg := Config{Seed: 1, Nodes: 3, kind: fencePlain, script: func(w *world) {
 				v := w.verdict()
-				w.want(v != nil && len(v.Down) == 0 && len(health.NeedsPerson(v)) == 0, "at rest: %+v", v)
+				w.want(v != nil && len(v.Down) == 0 && v.Health == api.Healthy, "at rest: %+v", v)
 				m := w.machineByName(w.ledger.holders("solo")[0])
 				fault(w, m)
 				judged, served := 0, map[string]time.Duration{}

@@ -84,6 +84,12 @@ func (l *Leader) noteStopping(o *command.Outcome) {
 	}
 }
 
+// stopsWithAll reports whether a node leaves because the whole cluster is being stopped.
+func (l *Leader) stopsWithAll(name string) bool {
+	m := l.state.Member(name)
+	return m != nil && l.stopping[leaver{name, m.Incarnation}]
+}
+
 // hasLeftInOrder reports whether a member was released and is still there. As the leader it goes on deciding, for those that stop with it.
 func (l *Leader) hasLeftInOrder(m *command.Member) bool {
 	return m.Incarnation == 0 && slices.ContainsFunc(l.view, func(v NodeView) bool { return v.Name == m.Name && v.Leaving })

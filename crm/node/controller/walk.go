@@ -137,6 +137,10 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 				if l.migratedSince(a.Node) {
 					return w.deferAction(a, WaitsForOperation, "a live migration has brought a service to "+a.Node, "that service has left it again")
 				}
+				if left := l.state.ForgottenByLeave(a.Node); len(left) > 0 && !l.stopsWithAll(a.Node) {
+					return w.deferAction(a, WaitsForOperation, left[0]+" would start a second time, since the cluster cannot record yet that it runs on",
+						"the maintenance of "+a.Node+" ends, or the upgrade is finished")
+				}
 				l.left = append(l.left, a.Node)
 			}
 			return transition.Done

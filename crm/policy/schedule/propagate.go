@@ -65,6 +65,7 @@ func (s *scheduler) propagate() {
 	}
 	s.orderProbes()
 	s.orderRemoved()
+	s.orderNamesakes()
 	c.Arrange()
 	s.listActing()
 	for i := len(c.Actions) - 1; i >= 0; i-- {

@@ -16,9 +16,14 @@ func (s *scheduler) orderRemoved() {
 	var held []*model.Resource
 	followers := map[*model.Resource][]*model.Resource{}
 	for _, r := range s.c.Resources {
-		names := stopsAfter(r)
-		if len(names) > 0 && active == nil {
+		names, later := stopOrder(r, cib.RemovedAfter), stopOrder(r, cib.RemovedBefore)
+		if len(names)+len(later) > 0 && active == nil {
 			active = s.activePrimitives()
+		}
+		for _, name := range later {
+			for _, then := range active[name] {
+				s.orderStops(r, then)
+			}
 		}
 		for _, name := range names {
 			for _, first := range active[name] {
@@ -43,8 +48,8 @@ func (s *scheduler) orderRemoved() {
 	}
 }
 
-// stopsAfter names the resources that stop before r, if r is removed and active.
-func stopsAfter(r *model.Resource) []string {
+// stopOrder names the resources that an attribute of the history of r lists, if r is removed and active.
+func stopOrder(r *model.Resource, attribute string) []string {
 	if !r.Removed || len(r.Active) == 0 || r.Active[0].State == nil {
 		return nil
 	}
@@ -52,7 +57,7 @@ func stopsAfter(r *model.Resource) []string {
 	if h == nil {
 		return nil
 	}
-	at := slices.IndexFunc(h.Extra, func(a cib.Attr) bool { return a.Name == cib.RemovedAfter })
+	at := slices.IndexFunc(h.Extra, func(a cib.Attr) bool { return a.Name == attribute })
 	if at < 0 {
 		return nil
 	}
@@ -75,7 +80,7 @@ func stops(r *model.Resource) []*model.Action {
 	return slices.DeleteFunc(slices.Clone(r.Others), func(a *model.Action) bool { return a.Task != stop && a.Task != demote })
 }
 
-// orderStops has first stop before the removed resource then, unless that would close a cycle.
+// orderStops has first stop before then, unless that would close a cycle.
 //
 // A rename would: the probe of the new name waits for the stop of the old one (successors), and the stops of what depends on it wait for
 // that probe, in case it finds the resource active. It cannot after that stop, so they need not wait.

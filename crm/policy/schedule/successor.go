@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -42,6 +43,39 @@ func (s *scheduler) successors() {
 			}
 		}
 	}
+}
+
+// orderNamesakes has a service that is active under its old and its new name stopped under the old one first. Two stops of one
+// service at the same time get in each other's way, and the one that fails would have the node fenced. The parameters may have
+// changed with the name, so each resource with the same agent counts that was found there and not started.
+func (s *scheduler) orderNamesakes() {
+	if s.c.Options.AsPacemaker {
+		return
+	}
+	byAgent := s.leavings()
+	if len(byAgent) == 0 {
+		return
+	}
+	for _, r := range s.c.All {
+		if r.Kind != cib.Primitive || r.Removed {
+			continue
+		}
+		for _, old := range byAgent[agentOf(r)] {
+			n := old.stop.Node
+			if !r.ActiveOn(n) || startedOn(r, n) {
+				continue
+			}
+			if then := action.FindTask(r, stop, n); then != nil && !then.Optional && !following(then)[old.stop] {
+				action.Relate(s.c, old.stop, then, model.Seq)
+			}
+		}
+	}
+}
+
+// startedOn reports whether the history of a node has a start of the resource.
+func startedOn(r *model.Resource, n *model.Node) bool {
+	h := n.State.Resource(cmp.Or(r.HistoryID, r.ID))
+	return h != nil && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool { return op.Operation == start })
 }
 
 // leavings finds the stops of removed resources on the nodes of the cluster.

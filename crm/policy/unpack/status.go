@@ -71,7 +71,6 @@ func (u *unpacker) status() {
 	}
 
 	u.settleUnasked()
-	u.holdSuccessors()
 	for _, d := range u.stopContainers {
 		if n := d.container.Current(); n != nil {
 			action.Stop(c, d.container, n, false)

@@ -28,11 +28,16 @@ func (x *entries) unasked(e *cib.HistoryOp) {
 }
 
 // settleUnasked keeps what may be active on a node that could not be asked from being started elsewhere. If that node has gone offline
-// since and a service stays down for it, only fencing can settle the question.
+// since and a service stays down for it, only fencing can settle the question. It would be of no use while the service also waits
+// for a node that is online, as it does when a definition names a secret that no node has.
 func (u *unpacker) settleUnasked() {
+	waitsAnyway := map[string]bool{}
+	for _, p := range u.unaskedProbes {
+		waitsAnyway[p.r.ConfigID] = waitsAnyway[p.r.ConfigID] || p.n.Online
+	}
 	for _, p := range u.unaskedProbes {
 		down := u.holdBack(p.r, model.Origin{Kind: model.OriginClaim, ID: p.n.Name, Text: p.e.ExitReason})
-		if down && !p.n.Online && !p.n.Maintenance && p.r.Managed && u.target[p.r] != model.RoleStopped && u.c.Options.FencingEnabled {
+		if down && !waitsAnyway[p.r.ConfigID] && !p.n.Online && !p.n.Maintenance && p.r.Managed && u.target[p.r] != model.RoleStopped && u.c.Options.FencingEnabled {
 			action.Fence(u.c, p.n, p.r.ID+" may be active there", false)
 		}
 	}

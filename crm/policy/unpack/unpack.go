@@ -88,7 +88,6 @@ type unpacker struct {
 	locations      []*model.Location // oldest first
 	failedSeen     map[failedKey]bool
 	unaskedProbes  []unaskedProbe
-	leftRunning    []leftRunning
 	lookup         model.Lookup
 	entries        entries // reused from one history to the next
 	leftovers      []leftover

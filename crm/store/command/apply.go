@@ -98,7 +98,7 @@ func Apply(s *State, index, term uint64, data []byte) (next *State, out Outcome)
 		if out.Err = n.remember(s.Document, e); out.Err != nil {
 			return refuse(s, index, term, out)
 		}
-		n.redefined(&s.Document.Config, e.Time)
+		n.redefined(&s.Document.Config, e.Time, &out)
 	}
 	n.tried(out.Finished)
 	if out.DecisionNeeded || out.ConfigChanged {

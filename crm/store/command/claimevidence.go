@@ -166,7 +166,7 @@ func (n *State) claimMonitored(p *Pending, r *Result, out *Outcome) {
 		if old.Holds() && (probe || old.State != ClaimUnprobed) { // a node that cannot probe answers a monitor without its agent
 			n.dropClaim(p.Resource, p.Node, out)
 		}
-	case probe && found == foundUnprobed && (old == nil || old.Holds()):
+	case probe && found == foundUnprobed && (old == nil || old.State != ClaimConfirmed):
 		if c.Reason = r.ExitReason; !started {
 			c.State, c.Promoted = ClaimUnprobed, true
 		}
@@ -224,7 +224,7 @@ func (n *State) claimsOfNewProcess(node string, rebooted bool) {
 		switch {
 		case !rebooted, c.State == ClaimStarting && c.Source != "": // a live migration may arrive after the boot
 			return true
-		case c.State == ClaimConfirmed || !configured(c.Resource): // nothing would probe it
+		case !c.Holds() || !configured(c.Resource): // nothing would probe it
 			return false
 		}
 		c.State, c.Source, c.Reason = ClaimRebooted, "", ""
@@ -257,7 +257,7 @@ func migrationEnded(c *Claim, source string) {
 // claimForgotten is called before an administrator has the history of a resource on a node erased. That clears no claim on what
 // the cluster may start, with two exceptions that only concern a node that is online. A probe that could not be made is made
 // again, and sets its claim again. And a resource that has left the configuration is given up if the cluster cannot stop it or is
-// not to: that is how a service is renamed during maintenance, or taken out of the cluster while it runs.
+// not to: that is how a service is taken out of the cluster while it runs.
 func (n *State) claimForgotten(st *cib.NodeState, resource string, configured func(string) bool, out *Outcome) {
 	c, m := n.Claim(resource, st.Name), n.Member(st.Name)
 	if !c.Holds() || m == nil || !m.Online {
@@ -265,22 +265,32 @@ func (n *State) claimForgotten(st *cib.NodeState, resource string, configured fu
 	}
 	last := LastChange(st.Resource(resource))
 	stopFailed := last != nil && last.Operation == "stop" && last.RC != rcOK
-	if c.State == ClaimUnprobed || !configured(resource) && (stopFailed || n.leavesRemovedAlone(st)) {
+	switch {
+	case c.State == ClaimUnprobed:
 		n.dropClaim(resource, st.Name, out)
-		out.DecisionNeeded = true
+	case !configured(resource) && (stopFailed || n.leavesRemovedAlone(st)):
+		n.setClaim(Claim{Resource: resource, Node: st.Name, State: ClaimGivenUp}, out)
+	default:
+		return
 	}
+	out.DecisionNeeded = true
 }
 
 // leavesRemovedAlone reports whether the cluster does not stop resources on a node that have left the configuration.
 func (s *State) leavesRemovedAlone(st *cib.NodeState) bool {
+	managed, _ := cib.Value(s.Document.Config.ResourceDefaults, "is-managed")
+	return s.inMaintenance(st) || managed != "" && !cib.IsTrue(managed) ||
+		s.Held() || cib.IsTrue(cib.EffectiveProperty(s.Document, "maintenance-mode")) ||
+		!cib.IsTrue(cib.EffectiveProperty(s.Document, "stop-removed-resources"))
+}
+
+// inMaintenance reports whether a node has the attribute maintenance.
+func (s *State) inMaintenance(st *cib.NodeState) bool {
 	maintenance, set := cib.Value(st.Attributes, "maintenance")
 	if node := s.Document.Config.Node(st.Name); node != nil && !set {
 		maintenance, _ = cib.Value(node.Attributes, "maintenance")
 	}
-	managed, _ := cib.Value(s.Document.Config.ResourceDefaults, "is-managed")
-	return cib.IsTrue(maintenance) || managed != "" && !cib.IsTrue(managed) ||
-		s.Held() || cib.IsTrue(cib.EffectiveProperty(s.Document, "maintenance-mode")) ||
-		!cib.IsTrue(cib.EffectiveProperty(s.Document, "stop-removed-resources"))
+	return cib.IsTrue(maintenance)
 }
 
 // ConfirmStopped records that an administrator has made sure that a resource does not run on a node.

@@ -34,6 +34,8 @@ type Claim struct {
 	Reason string `cbor:"11,keyasint,omitempty"`
 	// Found says that a probe has found the resource, and the cluster has not started it.
 	Found bool `cbor:"12,keyasint,omitempty"`
+	// Outdated says that the resource got another agent or other parameters while its node was stopped.
+	Outdated bool `cbor:"13,keyasint,omitempty"`
 }
 
 // ClaimState says what it takes to clear a claim. The numbers are written to disk: append only.
@@ -55,10 +57,13 @@ const (
 	// ClaimConfirmed is no claim. It remembers until the next boot that an administrator has confirmed the resource as stopped, so
 	// that a node which cannot probe it does not claim it again.
 	ClaimConfirmed ClaimState = 5
+	// ClaimGivenUp is no claim either. It remembers until the next boot that a removed resource was left running on purpose, so that
+	// a new process of the node does not look for it and have it stopped.
+	ClaimGivenUp ClaimState = 6
 )
 
 // Holds reports whether the resource may be active by this claim; a nil claim does not hold.
-func (c *Claim) Holds() bool { return c != nil && c.State != ClaimConfirmed }
+func (c *Claim) Holds() bool { return c != nil && c.State != ClaimConfirmed && c.State != ClaimGivenUp }
 
 // findClaim returns the place of a claim in State.Claims, or the place where it would be inserted.
 func (s *State) findClaim(resource, node string) (int, bool) {

@@ -257,6 +257,29 @@ func TestClaims_UnprobedSettles(t *testing.T) {
 	}
 }
 
+// A node that stops while it cannot probe is fenced only if that lets the service start.
+func TestClaims_UnprobedIsFencedWhereThatHelps(t *testing.T) {
+	t.Parallel()
+	for _, betaProbes := range []bool{false, true} {
+		l := newClaimLab(t, FeatureLevel)
+		l.run("monitor", "alpha", 7)
+		if betaProbes {
+			l.run("monitor", "beta", 7)
+		} else {
+			l.end(l.begin("monitor", "beta"), StatusNoSecrets, 1)
+		}
+		l.end(l.begin("monitor", "gamma"), StatusNoSecrets, 1)
+		l.node("gamma", NodeLeft, 1, "")
+		d, err := policy.Decide(policy.Input{Document: PolicyDocument(l.s, "alpha"), Now: time.Unix(2000, 0), Quorate: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if fenced := d.Cluster.NodeByName("gamma").Unclean; fenced != betaProbes {
+			t.Errorf("beta can probe: %v: gamma is fenced: %v", betaProbes, fenced)
+		}
+	}
+}
+
 func TestClaims_KeepNodesFromRemovalAndRenaming(t *testing.T) {
 	t.Parallel()
 	remove := &Entry{Kind: KindMemberRemove, MemberRemove: &MemberRemove{Name: "alpha"}}

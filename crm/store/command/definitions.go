@@ -7,13 +7,25 @@ import (
 )
 
 // redefined keeps what the cluster must remember of the resources that a change of the configuration adds, changes or removes.
-func (n *State) redefined(before *cib.Configuration, timeMS int64) {
+func (n *State) redefined(before *cib.Configuration, timeMS int64, out *Outcome) {
 	if n.Feature < Level4 {
 		return
 	}
 	was, now := differing(before.Resources, n.Document.Config.Resources)
 	n.markUntried(was, now)
 	n.keepRemoved(before, was, now, timeMS)
+	if len(now) > 0 {
+		n.handOverRenamed(before, was, now, out)
+		n.claimSuccessors(was, now, out)
+	}
+}
+
+// WithConfiguration returns the state as it would be after a change to that configuration, for plans.
+func (s *State) WithConfiguration(c *cib.Configuration, timeMS int64) *State {
+	n, doc := *s, *s.Document
+	doc.Config, n.Document = *c, &doc
+	n.redefined(&s.Document.Config, timeMS, &Outcome{})
+	return &n
 }
 
 // differing returns, by id, the primitives and templates of two lists of resources, without most of those that are the same in both.

@@ -6,16 +6,16 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 )
 
-// probeNamesakes is called when a resource has been stopped on node state i. If it was renamed while the cluster left it alone, a probe
-// has found the same service under the new name, and the stop under the old name has ended it. So the resources that were found
-// there with the same agent and parameters are probed again, instead of being shown as running until a monitor notices.
+// probeNamesakes is called when a resource has been stopped on node state i. If it was replaced by one with another name, a probe
+// may have found the same service under that name, and the stop under the old name has ended it. So the resources that were found
+// there with the same agent are probed again, instead of being shown as running until a monitor notices.
 func (n *State) probeNamesakes(ed *cib.Editor, i int, stop *Pending) {
 	old := n.Claim(stop.Resource, stop.Node)
 	if !old.Holds() {
 		return
 	}
 	found := func(c *Claim) bool {
-		return c != old && c.Node == old.Node && c.Digest == old.Digest && c.Type == old.Type && c.Found
+		return c != old && c.Node == old.Node && c.Type == old.Type && c.Found
 	}
 	if !slices.ContainsFunc(n.Claims, found) || ConfiguredIn(&n.Document.Config)(stop.Resource) {
 		return

@@ -14,7 +14,7 @@ import (
 type Removed struct {
 	Resource string `cbor:"1,keyasint"`
 	Time     int64  `cbor:"2,keyasint"` // of the removal, in milliseconds since 1970
-	// Attributes are what PolicyDocument adds to the history of the resource: see cib.RemovedOption and cib.RemovedAfter.
+	// Attributes are what PolicyDocument adds to the history of the resource: see cib.RemovedOption, RemovedAfter and RemovedBefore.
 	Attributes []cib.Attr `cbor:"3,keyasint"`
 }
 
@@ -31,7 +31,7 @@ func (n *State) keepRemoved(before *cib.Configuration, was, now map[string]*cib.
 	}
 	list := n.stillRemoved(now, timeMS)
 	if len(gone) > 0 {
-		after := stopsAfter(before, gone)
+		stopAfter, stopBefore := stopOrder(before, gone)
 		templates := map[string]*cib.Resource{}
 		for _, r := range before.Resources {
 			if r.Kind == cib.Template {
@@ -40,10 +40,8 @@ func (n *State) keepRemoved(before *cib.Configuration, was, now map[string]*cib.
 		}
 		for id := range gone {
 			attrs := stopOptions(before, &n.Document.Config, was[id], templates[was[id].Template])
-			if names := after[id]; len(names) > 0 {
-				slices.Sort(names)
-				attrs = append(attrs, cib.Attr{Name: cib.RemovedAfter, Value: strings.Join(slices.Compact(names), " ")})
-			}
+			attrs = withIDs(attrs, cib.RemovedAfter, stopAfter[id])
+			attrs = withIDs(attrs, cib.RemovedBefore, stopBefore[id])
 			if len(attrs) > 0 {
 				list = append(slices.Clip(list), Removed{Resource: id, Time: timeMS, Attributes: attrs})
 			}
@@ -51,6 +49,15 @@ func (n *State) keepRemoved(before *cib.Configuration, was, now map[string]*cib.
 		list = slices.SortedFunc(slices.Values(list), func(a, b Removed) int { return strings.Compare(a.Resource, b.Resource) })
 	}
 	n.Removed = list
+}
+
+// withIDs adds an attribute that lists resources, if there are any.
+func withIDs(attrs []cib.Attr, name string, ids []string) []cib.Attr {
+	if len(ids) == 0 {
+		return attrs
+	}
+	slices.Sort(ids)
+	return append(attrs, cib.Attr{Name: name, Value: strings.Join(slices.Compact(ids), " ")})
 }
 
 // stillRemoved is State.Removed without what is configured again, and without what has ended long ago.
@@ -119,9 +126,11 @@ func operationOption(r *cib.Resource, operation, option string) string {
 	return ""
 }
 
-// stopsAfter lists, for each of the primitives that are gone, those that groups and orders had stop before it.
-func stopsAfter(c *cib.Configuration, gone map[string]bool) map[string][]string {
-	after, byID := map[string][]string{}, map[string]*cib.Resource{}
+// stopOrder lists, for each of the primitives that are gone, after which ones groups and orders had it stop, and before which of
+// those that stay.
+func stopOrder(c *cib.Configuration, gone map[string]bool) (after, before map[string][]string) {
+	after, before = map[string][]string{}, map[string][]string{}
+	byID := map[string]*cib.Resource{}
 	cib.EachResource(c, func(r, _ *cib.Resource) {
 		byID[r.ID] = r
 		if ordered, _ := cib.Value(r.Meta, "ordered"); r.Kind != cib.Group || cib.IsFalse(ordered) {
@@ -133,6 +142,8 @@ func stopsAfter(c *cib.Configuration, gone map[string]bool) map[string][]string 
 			if gone[m.ID] {
 				after[m.ID] = slices.Concat(after[m.ID], next, nextGone)
 				nextGone = []string{m.ID}
+			} else if len(next) > 0 && gone[next[0]] {
+				before[next[0]] = append(before[next[0]], m.ID)
 			}
 			next = []string{m.ID}
 		}
@@ -149,14 +160,21 @@ func stopsAfter(c *cib.Configuration, gone map[string]bool) map[string][]string 
 	}
 	for i := range c.Constraints {
 		for _, pair := range startOrder(&c.Constraints[i]) {
-			for _, id := range primitives(pair.first) {
+			first, then := primitives(pair.first), primitives(pair.then)
+			staying := slices.DeleteFunc(slices.Clone(first), func(id string) bool { return gone[id] })
+			for _, id := range first {
 				if gone[id] {
-					after[id] = append(after[id], primitives(pair.then)...)
+					after[id] = append(after[id], then...)
+				}
+			}
+			for _, id := range then {
+				if gone[id] {
+					before[id] = append(before[id], staying...)
 				}
 			}
 		}
 	}
-	return after
+	return after, before
 }
 
 // orderedPair says that all of first start before all of then, and stop after them.

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/admin/member"
+	"github.com/quorate/quorate/crm/admin/upgrade"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/base/plain"
@@ -245,6 +246,9 @@ func (s *Shell) cmdStop(c *call) error {
 	if err != nil {
 		return err
 	}
+	if err := checkStop(c.ctx, cl); err != nil {
+		return err
+	}
 	reply, err := cl.Leave(c.ctx, false)
 	if err != nil {
 		if errors.Is(err, client.ErrNotRunning) {
@@ -256,6 +260,20 @@ func (s *Shell) cmdStop(c *call) error {
 	s.info("this node has stopped in order")
 	s.sayStartFirst(reply)
 	return nil
+}
+
+// checkStop goes by the node's own state, since it must be possible to stop without a leader. A daemon that does not answer is left
+// to the stop itself.
+func checkStop(ctx context.Context, cl *client.Client) error {
+	local, err := cl.Local(ctx)
+	if err != nil {
+		return nil
+	}
+	st, err := cl.State(ctx, true)
+	if err != nil {
+		return nil
+	}
+	return upgrade.CheckStop(st, local.Node)
 }
 
 // waitGone waits until the daemon no longer answers.

@@ -490,7 +490,7 @@ func (s *Shell) cmdRename(c *call) error {
 	}
 	return s.edit(c.ctx, func(w *workArea) error {
 		if node := ops.StillActiveOn(w.base, c.args[0]); node != "" && !s.opts.force {
-			return hint(fmt.Errorf("resource %s runs on %s: it cannot be renamed now", c.args[0], node), "crm resource stop %s", c.args[0])
+			return hint(fmt.Errorf("resource %s runs on %s: it cannot be renamed now", c.args[0], node), "crm resource stop %s; or keep it running: crm resource maintenance %[1]s on, and rename it with -F", c.args[0])
 		}
 		out, err := cib.Rename(w.doc, c.args[0], c.args[1])
 		if err != nil {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -21,6 +23,11 @@ func (s *Shell) stopAll(c *call) (done bool, err error) {
 	}
 	if !local.Quorate || st.Feature < command.Level4 {
 		return false, nil
+	}
+	if !s.opts.force {
+		if err := ops.CheckStopAll(c.ctx, admin.NewView(st, local, local.Leader)); err != nil {
+			return true, orCode("refused", err)
+		}
 	}
 	reply, err := cl.Leave(c.ctx, true)
 	if err != nil {

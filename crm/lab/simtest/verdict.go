@@ -1,0 +1,75 @@
+package simtest
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/health"
+	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/node"
+	"github.com/quorate/quorate/crm/store/command"
+)
+
+// verdictDelay is how long a fault may go unnoticed: the dead time, a monitor's interval, and an election.
+const verdictDelay = 8 * time.Second
+
+// verdict is what a process says of the cluster after a leader has confirmed its state.
+func (p *process) verdict() *api.Verdict {
+	name := p.m.name
+	v, err := health.Judge(admin.NewView(p.n.State(), &api.Local{Node: name, Leader: name, Quorate: true}, name), p.wall())
+	if err != nil {
+		p.m.w.violate("policy", "%s cannot judge the cluster: %v", name, err)
+	}
+	return v
+}
+
+// provided reports whether a service really works on some machine.
+func (w *world) provided(name string) bool {
+	return slices.ContainsFunc(w.machines, func(m *machine) bool {
+		s := m.services[name]
+		return m.on && s != nil && s.active && !s.broken
+	})
+}
+
+// verdict checks I23. It is called once a second, and asks the leader as a client does: without a read that succeeds, the verdict
+// is that there is no quorum.
+func (c *checker) verdict() {
+	w := c.w
+	m := w.leader()
+	if down := c.longDown(); down == "" || m == nil {
+		return
+	}
+	p := m.proc
+	p.input(func() {
+		id, err := p.n.Read(p.now(), p.wall())
+		if err != nil {
+			return
+		}
+		p.wait(id, func(r node.Reply) {
+			down := c.longDown()
+			configured := command.ConfiguredIn(&p.n.State().Document.Config) // scripts remove resources
+			if r.Err != nil || down == "" || !configured(down) && !configured(renamedSolo) {
+				return
+			}
+			w.hit("verdict judged")
+			if v := p.verdict(); v != nil && v.Health == api.Healthy {
+				w.violate("I23", "%s has been down for %v, and the verdict is %+v", down, w.now-c.provided[down], *v)
+			}
+		})
+	})
+}
+
+// longDown names a service that should run and has not worked for longer than it takes to notice that; "" = there is none.
+func (c *checker) longDown() (down string) {
+	w := c.w
+	for _, name := range exclusives {
+		switch {
+		case w.provided(name) || c.provided[name] == 0, name == stoppedResource && w.operator.stopped:
+			c.provided[name] = w.now
+		case w.now > c.provided[name]+verdictDelay+paceOfWrite*w.recentPace():
+			down = name
+		}
+	}
+	return down
+}

@@ -1,0 +1,83 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/crm/cib"
+)
+
+// handOverRenamed lets a service go on running that is renamed while the cluster leaves it alone. On each node that is online its
+// claim passes to the new name, which a probe then confirms, and the old name is given up instead of being stopped.
+//
+// was and now are the primitives that differ before and after a change of the configuration.
+func (n *State) handOverRenamed(before *cib.Configuration, was, now map[string]*cib.Resource, out *Outcome) {
+	var unmanaged map[string]bool
+	var added, gone map[string][]string
+	for _, old := range slices.Clone(n.Claims) { // setClaim adds to the list
+		m, r := n.Member(old.Node), was[old.Resource]
+		if r == nil || now[old.Resource] != nil || old.State != ClaimActive || m == nil || !m.Online {
+			continue
+		}
+		if unmanaged == nil {
+			unmanaged = map[string]bool{}
+			findUnmanaged(before.Resources, false, unmanaged)
+			added, gone = byDefinition(now, was), byDefinition(was, now)
+		}
+		if !unmanaged[r.ID] && !n.leavesRemovedAlone(n.Document.Status.Node(old.Node)) || n.changing(old) {
+			continue
+		}
+		key := definitionKey(r)
+		if len(added[key]) != 1 || len(gone[key]) != 1 || n.Claim(added[key][0], old.Node).Holds() {
+			continue
+		}
+		c := *old
+		c.Resource = added[key][0]
+		n.setClaim(c, out)
+		n.setClaim(Claim{Resource: old.Resource, Node: old.Node, State: ClaimGivenUp}, out)
+		ed := cib.NewEditor(n.Document)
+		at := ed.Node(old.Node, NodeStateID(m.NodeID))
+		clearFailures(ed, at, old.Resource, "", 0)
+		ed.DeleteHistory(at, old.Resource)
+		n.Document = ed.Document()
+	}
+}
+
+// changing reports whether an operation is under way that may change what a claim says.
+func (s *State) changing(c *Claim) bool {
+	return slices.ContainsFunc(s.Pending, func(p Pending) bool { return p.Resource == c.Resource && p.Task != "cancel" })
+}
+
+// byDefinition lists, by definitionKey, the primitives that are in one set and not in the other.
+func byDefinition(in, notIn map[string]*cib.Resource) map[string][]string {
+	ids := map[string][]string{}
+	for id, r := range in {
+		if notIn[id] == nil && r.Kind == cib.Primitive {
+			key := definitionKey(r)
+			ids[key] = append(ids[key], id)
+		}
+	}
+	return ids
+}
+
+// definitionKey is equal for primitives with the same agent and parameters.
+func definitionKey(r *cib.Resource) string {
+	parts := []string{r.Class, r.Provider, r.Type, r.Template}
+	for _, set := range r.Params {
+		parts = append(parts, set.IDRef)
+		for _, p := range set.Pairs {
+			parts = append(parts, p.Name, p.Value, p.IDRef)
+		}
+	}
+	return strings.Join(parts, "\x00")
+}
+
+// findUnmanaged notes the resources that are unmanaged or in maintenance, by their own meta-attributes or those of what they are in.
+func findUnmanaged(list []*cib.Resource, inherited bool, found map[string]bool) {
+	for _, r := range list {
+		managed, _ := cib.Value(r.Meta, "is-managed")
+		maintenance, _ := cib.Value(r.Meta, "maintenance")
+		found[r.ID] = inherited || cib.IsFalse(managed) || cib.IsTrue(maintenance)
+		findUnmanaged(r.Members, found[r.ID], found)
+	}
+}
