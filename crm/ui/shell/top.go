@@ -58,7 +58,10 @@ func (s *Shell) printTop(o *health.Outlook, v *api.Verdict, leader string, width
 	s.printNotices(v.Notices, "", width)
 	s.printf("\n")
 
-	on := map[string][]string{}
+	on, down := map[string][]string{}, map[string]bool{}
+	for _, name := range v.Down {
+		down[name] = true
+	}
 	health.EachPrimitive(c.Resources, func(r *model.Resource) {
 		name := r.ID
 		switch {
@@ -68,6 +71,8 @@ func (s *Shell) printTop(o *health.Outlook, v *api.Verdict, leader string, width
 			name += " FAILED"
 		case r.PendingTask != "":
 			name += " (" + r.PendingTask + " …)"
+		case len(r.Active) == 0 && (down[r.ID] || down[r.ConfigID]):
+			name += " DOWN" // and not stopped on purpose
 		case r.Role == model.RolePromoted:
 			name += " Promoted"
 		case !r.Managed:

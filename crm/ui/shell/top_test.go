@@ -43,7 +43,7 @@ func TestTop(t *testing.T) {
 			}
 		}
 		text := strings.Join(strings.Fields(out.String()), " ")
-		for _, want := range []string{"2 of 3 nodes online, 14 of 15 resources running.", "Warning: gamma is down since", "The cluster: What ran there runs now: db on beta.", "You: Find out why gamma failed"} {
+		for _, want := range []string{"2 of 3 nodes online, 14 of 15 resources running.", "Nodes: gamma OFFLINE; alpha, beta online.", "web DOWN", "Warning: gamma is down since", "The cluster: What ran there runs now: db on beta.", "You: Find out why gamma failed"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("width %d: %q is missing in\n%s", width, want, out.String())
 			}

@@ -219,7 +219,7 @@ func shorten(lines []string, fits func([]string) bool) []string {
 
 // statePatterns are the words for states in the status, and their colours.
 var statePatterns = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`\b(UNCLEAN|OFFLINE|FAILED|BLOCKED|WITHOUT quorum|NO RESOURCE|DISABLED|MAINTENANCE MODE|OFF|WARNING|Failed Resource Actions|LOCKED|ORPHANED|standby|maintenance|unmanaged|pending|Stopped|waits|Online|Started|Promoted|Unpromoted|ACT|WAIT|LOOK)\b`)
+	return regexp.MustCompile(`\b(UNCLEAN|OFFLINE|FAILED|DOWN|BLOCKED|WITHOUT quorum|NO RESOURCE|DISABLED|MAINTENANCE MODE|OFF|WARNING|Failed Resource Actions|LOCKED|ORPHANED|standby|maintenance|unmanaged|pending|Stopped|waits|Online|Started|Promoted|Unpromoted|ACT|WAIT|LOOK)\b`)
 })
 
 // colouredStatus marks states: red needs a look, yellow is on purpose or will pass, green is well.
