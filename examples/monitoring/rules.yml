@@ -6,7 +6,7 @@ groups:
       - alert: ClusterNotSeen # without data none of the other rules fires
         expr: ha_cluster_scrape_success{collector="pacemaker"} == 0 or (up == 0 and on (job, instance) last_over_time(quorate_up[7d]))
         for: 1m
-        annotations: {summary: "{{ $labels.instance }} gives no data: its daemon or crm web is down, or may not read"}
+        annotations: {summary: "{{ $labels.instance }} gives no data: quorated or quorate-metrics is down there, or may not read"}
       - alert: ClusterCritical # the verdict of crm status, which also says what to do
         expr: max by (job) (quorate_health{state="critical"}) == 1
         for: 1m

@@ -31,7 +31,7 @@ func TestService_Add(t *testing.T) {
 	if got, _ := cib.Value(r.Params, "args"); got != awkward || len(r.Params[0].Pairs) != 1 || parent == nil || len(doc.Config.Resources) != 1 {
 		t.Errorf("app = %+v in %v", r, parent)
 	}
-	if got := cibcrm.Print(&doc.Config, cibcrm.PrintOptions{}); !strings.Contains(got, "timeout=120s") || !strings.Contains(got, "interval=15s") {
+	if got := cibcrm.Print(&doc.Config, cibcrm.PrintOptions{}); !strings.Contains(got, `timeout="120s"`) || !strings.Contains(got, `interval="15s"`) {
 		t.Errorf("the operations are not those of the agent:\n%s", got)
 	}
 	if _, _, found := cibcrm.Find(&base.Config, "app"); found {

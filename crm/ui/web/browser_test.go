@@ -138,11 +138,8 @@ func waitText(t *testing.T, ctx context.Context, selector, want string) string {
 	t.Helper()
 	var got string
 	for deadline := time.Now().Add(30 * time.Second); time.Now().Before(deadline); {
-		err := chromedp.Run(ctx, chromedp.Text(selector, &got, chromedp.ByQuery))
-		if ctx.Err() != nil {
-			t.Fatal(err)
-		}
-		if err == nil && strings.Contains(got, want) { // an element may be replaced while it is read
+		got = value[string](t, ctx, `document.querySelector(`+strconv.Quote(selector)+`)?.innerText ?? ''`)
+		if strings.Contains(got, want) {
 			return got
 		}
 		time.Sleep(50 * time.Millisecond)

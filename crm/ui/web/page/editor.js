@@ -19,6 +19,9 @@ function coloured(line) {
   return [parts, line.slice(end)];
 }
 
+/** brief drops the name of the object or key from a message, since it stands at that line. */
+const brief = text => text.replace(/^(?:[a-z]+ )?[\w.-]+: /, '');
+
 export class Editor {
   /** @param {() => void} onEdit is called when somebody has typed. */
   constructor(onEdit) {
@@ -73,7 +76,7 @@ export class Editor {
     const shown = this.lines.slice(first, first + Math.ceil(clientHeight / height) + 2)
       .map((text, i) => ({ text, number: first + i + 1, problem: this.problems.find(p => p.line === first + i + 1) }));
     this.numbers.replaceChildren(...shown.map(l => h(`div.${l.problem?.tone ?? ''}`, l.number)));
-    this.drawing.replaceChildren(...shown.map(l => h(`div.${l.problem?.tone ?? ''}`, coloured(l.text), l.problem && h('em', l.problem.text))));
+    this.drawing.replaceChildren(...shown.map(l => h(`div.${l.problem?.tone ?? ''}`, coloured(l.text), l.problem && h('em', brief(l.problem.text)))));
     this.numbers.style.transform = `translateY(${first * height - scrollTop}px)`;
     this.drawing.style.transform = `translate(${-scrollLeft}px, ${first * height - scrollTop}px)`;
   }

@@ -19,7 +19,8 @@ function box(vertex, { x, y }, status) {
   const parts = find(status, vertex.id)?.parts ?? [];
   const state = stateOf(vertex.id, parts, status);
   const nodes = some(nodesOf(parts));
-  const note = state.tone === 'ok' ? `on ${nodes}` : state.text;
+  const places = nodesOf(parts).length;
+  const note = state.tone !== 'ok' ? state.text : places > 1 ? `on ${places} nodes` : `on ${nodes}`;
   return svg(`a.${state.tone}.${vertex.own ? 'own' : ''}`, { href: '/service/' + encodeURIComponent(vertex.id), transform: `translate(${x} ${y})` },
     svg('title', `${vertex.id}: ${state.text} ${nodes}`),
     svg('rect', { width: WIDTH, height: HEIGHT, rx: 9 }), svg('circle', { cx: 15, cy: 18, r: 4 }),

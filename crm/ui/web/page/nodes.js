@@ -18,8 +18,12 @@ export function nodeState(n) {
 
 const marked = (tone, text) => h(`span.marked.${tone}`, icon(tone), h('span', text));
 
+/** unfenced lists the nodes whose fencing has failed or cannot begin. */
+export const unfenced = () => live.view.status.notices?.filter(n => n.offer === 'clearstate').map(n => n.node) ?? [];
+
 function fencing(n) {
   if (!live.view.status.fencing_enabled) return marked('warn', 'Off');
+  if (unfenced().includes(n.name)) return marked('bad', 'Does not succeed');
   const readiness = live.view.fencing?.find(r => r.node === n.name);
   if (!readiness) return live.view.statusOnly ? 'Not shown to your role' : 'Not known';
   return readiness.ready ? marked('ok', `Ready: ${readiness.by.join(', ')}`) : marked('bad', 'Cannot be fenced');

@@ -46,7 +46,8 @@ function redraw() {
   document.title = `${urgent ? '(!) ' : ''}${shown.title} · ${status.cluster ?? 'Quorate'}`;
   patch($('name'), status.cluster);
   patch($('verdict'), pill($('old').hidden ? VERDICTS[status.health] : { tone: 'warn', text: 'Not connected' }));
-  patch($('foot'), `Quorate ${version} on ${node}. Times are by its clock (UTC${zone < 0 ? '−' : '+'}${Math.abs(zone) / 3600}).`);
+  patch($('foot'), `Shown by ${node}${version === 'unknown' ? '' : ` (Quorate ${version})`}. `,
+    `Times are by its clock (UTC${zone < 0 ? '−' : '+'}${Math.abs(zone) / 3600}).`);
   shown.draw();
 }
 

@@ -2,6 +2,7 @@
 import { h } from './dom.js';
 import { ago, count, latency, some, when } from './format.js';
 import { linkStates, network } from './links.js';
+import { unfenced } from './nodes.js';
 import { every, live, load } from './store.js';
 import { icon } from './widgets.js';
 
@@ -23,8 +24,7 @@ function fencing() {
   if (!status.fencing_enabled) return ['warn', 'Off', 'Data may be used twice'];
   if (statusOnly) return ['off', 'Enabled', 'Your role shows no more'];
   const nodes = fencing.filter(r => status.nodes.some(n => n.name === r.node && (n.online || n.unclean)));
-  const failing = status.notices?.filter(n => n.offer === 'clearstate').map(n => n.node) ?? [];
-  const exposed = nodes.filter(r => !r.ready || failing.includes(r.node)).map(r => r.node);
+  const exposed = nodes.filter(r => !r.ready || unfenced().includes(r.node)).map(r => r.node);
   const ready = `${nodes.length - exposed.length} of ${nodes.length} ready`;
   return exposed.length ? ['bad', ready, `Cannot fence ${some(exposed)}`] : ['ok', ready, 'Each online node can be fenced'];
 }
