@@ -129,7 +129,7 @@ func (s *Shell) watch(c *call, r *statusRequest) error {
 			}
 			continue
 		}
-		lines = fitScreen(head, lines, news, width, height-1)
+		lines = fitScreen(head, wrapLines(lines, width), news, width, height-1)
 		page := strings.Join(lines, "\n")
 		if s.colours() {
 			page = colouredStatus(page)
@@ -147,7 +147,6 @@ const shownChanges = 3
 // fitScreen puts the head, the status and what changed last on a screen of so many lines. What does not fit is taken out where it
 // says least: lines of the lists of resources, operations and the history, while what is wrong stays.
 func fitScreen(head string, status, changed []string, width, height int) []string {
-	status = wrapLines(status, width)
 	rows := func(list []string) (n int) {
 		for _, l := range list {
 			n += 1 + max(0, len([]rune(l))-1)/max(width, 1)

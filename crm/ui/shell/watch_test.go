@@ -41,3 +41,11 @@ func TestFitScreen(t *testing.T) {
 		t.Errorf("colours: %q", text)
 	}
 }
+
+func TestWrapLines(t *testing.T) {
+	t.Parallel()
+	got := wrapLines([]string{"  * web is stopped on purpose", "", "short"}, 20)
+	if want := []string{"  * web is stopped", "      on purpose", "", "short"}; !slices.Equal(got, want) {
+		t.Errorf("wrapLines() = %q, want %q", got, want)
+	}
+}
