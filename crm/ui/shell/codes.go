@@ -70,7 +70,8 @@ var errorCodes = []errorCode{
 	{"quoted", "Quotes made one word of several.", "", []string{"the quotes make one word of all that: leave them out"}},
 
 	{"still-active", "The resource runs, and the command is for one that does not.", "`crm -w resource stop` waits until it has stopped.",
-		[]string{"stop it first (crm -w resource stop %s), or delete --force", "crm resource stop %s"}},
+		[]string{"stop it first (crm -w resource stop %s), or delete --force",
+			"crm resource stop %s; or keep it running: crm resource maintenance %[1]s on, and rename it with -F"}},
 	{"still-stopped", "A restart was interrupted between the stop and the start.", "The leader starts the resource 15 s after the stop is over, unless it runs an earlier release.", nil},
 	{"which-node", "The command needs a node, or the nodes that you named are not the right ones.", "`crm node show` lists them.",
 		[]string{"crm resource move %s NODE"}},
