@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
@@ -18,7 +19,32 @@ func (n *Node) Warnings() []string {
 	if n.twins.alarm != "" {
 		list = append(list, n.twins.alarm)
 	}
+	if names := n.unconfirmed(); len(names) > 0 {
+		list = append(list, "what runs on "+strings.Join(names, ", ")+" is not known yet: the status is from before a restart")
+	}
 	return append(list, n.slowDisks()...)
+}
+
+// unconfirmed names the members that the state has as online, although this node has not heard the process that the state means. After
+// a loss of power of all machines, the state says what ran before until each node has joined again or is given up.
+func (n *Node) unconfirmed() (names []string) {
+	if !n.Quorate() {
+		return nil
+	}
+	view := n.mem.core.View()
+	for _, m := range n.con.state.Members {
+		p, peer := view.Member(membership.NodeID(m.NodeID))
+		switch {
+		case !m.Online:
+		case m.Name == n.cfg.Name:
+			if m.Incarnation != uint64(n.cfg.Incarnation) {
+				names = append(names, m.Name)
+			}
+		case peer && m.Incarnation != uint64(p.Incarnation):
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // slowDisks names the members whose disks are slow.

@@ -173,7 +173,7 @@ func (o *Outlook) stalls() (out []notice) {
 	}
 	for _, p := range o.Local.Peers {
 		n := o.Cluster.NodeByName(p.Node)
-		if (p.State == "suspect" || p.State == "lost") && n != nil && n.Online && !n.Unclean {
+		if (p.State == "suspect" || p.State == "lost" || p.State == "cut") && n != nil && n.Online && !n.Unclean {
 			out = append(out, notice{Level: levelWait, Node: p.Node, What: fmt.Sprintf("%s does not hear %s", o.Local.Node, p.Node)})
 		}
 	}

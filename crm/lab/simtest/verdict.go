@@ -17,7 +17,9 @@ const verdictDelay = 8 * time.Second
 // verdict is what a process says of the cluster after a leader has confirmed its state.
 func (p *process) verdict() *api.Verdict {
 	name := p.m.name
-	v, err := health.Judge(admin.NewView(p.n.State(), &api.Local{Node: name, Leader: name, Quorate: true}, name), p.wall())
+	local := &api.Local{Node: name, Leader: name, Quorate: p.n.Quorate(), Warnings: p.n.Warnings()}
+	local.Peers, _ = p.n.Peers()
+	v, err := health.Judge(admin.NewView(p.n.State(), local, name), p.wall())
 	if err != nil {
 		p.m.w.violate("policy", "%s cannot judge the cluster: %v", name, err)
 	}

@@ -2,6 +2,7 @@ package simtest
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -63,4 +64,29 @@ func TestVerdict_AgainstTheTruth(t *testing.T) {
 			fail(t, simulate(t, cfg), cfg)
 		})
 	}
+}
+
+// After a loss of power of all machines the state says what ran before. While the machine that ran everything is still booting,
+// the others do not call the cluster healthy (I23).
+func TestVerdict_AfterBlackout(t *testing.T) {
+	cfg := Config{Seed: 1, Nodes: 3, kind: fencePlain, script: func(w *world) {
+		late := w.holder("solo")
+		for _, m := range w.machines {
+			m.powerOff("all machines lose power")
+		}
+		w.run(w.now + verdictDelay)
+		for _, m := range w.machines {
+			if m != late {
+				m.powerOn()
+			}
+		}
+		if w.reach(10*time.Second, "there is a leader", func() bool { return w.leader() != nil }) {
+			w.run(w.now + 2*time.Second)
+			v := w.verdict()
+			unknown := func(n api.Notice) bool { return strings.Contains(n.What, "what runs on "+late.name+" is not known") }
+			w.want(v != nil && slices.ContainsFunc(v.Notices, unknown), "the verdict is %+v", v)
+		}
+		late.powerOn()
+	}}
+	fail(t, simulate(t, cfg), cfg)
 }
