@@ -73,8 +73,8 @@ def refusals(c: Cluster) -> None:
     for make, undo, cause in [
         ("chmod g+w /usr/sbin/fence_lab", "chmod g-w /usr/sbin/fence_lab", "others than root can change /usr/sbin/fence_lab"),
         ("systemd-run --unit=rider --property=PartOf=corosync.service sleep 600", "systemctl stop rider", "rider.service would stop with corosync"),
-        ("cp /bin/sleep /run/sbd; chmod +x /run/sbd; cp /run/sbd /root/; systemd-run --unit=named /root/sbd 600", "systemctl stop named", "sbd runs"),
-        ("systemctl stop ssh", "systemctl start ssh", "it was not inspected"),
+        ("cp /bin/sleep /root/sbd; systemd-run --unit=named /root/sbd 600", "systemctl stop named", "sbd runs"),
+        ("mv /root/.ssh /root/away", "mv /root/away /root/.ssh", "it was not inspected"),
     ]:
         n2.sh(make)
         c.refused("n1", "run", cause)

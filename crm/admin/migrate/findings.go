@@ -36,6 +36,11 @@ type Finding struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
+// String returns the finding in one line.
+func (f Finding) String() string {
+	return strings.TrimSuffix(f.Subject+": "+f.Text+"; "+f.Remedy, "; ")
+}
+
 // Findings is the result of an inspection.
 type Findings []Finding
 
@@ -66,7 +71,7 @@ func (f Findings) Of(kind string) Findings {
 func (f Findings) Err() error {
 	var lines []string
 	for _, x := range f.Of(Blocks) {
-		lines = append(lines, strings.TrimSuffix("  "+x.Subject+": "+x.Text+"; "+x.Remedy, "; "))
+		lines = append(lines, "  "+x.String())
 	}
 	if lines == nil {
 		return nil

@@ -25,7 +25,7 @@ type Options struct {
 	Goal steps.Goal
 	// Limit is after how long a handover that has not passed its gate is called off.
 	Limit time.Duration
-	// Progress is told of each step before it begins, and Note of what differs afterwards.
+	// Progress is told of each step before it begins, and Note of what differs afterwards. Neither may block.
 	Progress func(text string)
 	Note     func(Finding)
 }
@@ -46,6 +46,8 @@ type mover struct {
 	Options
 	// world is what the present step was decided on.
 	world *world
+	// formed says that this move has made the cluster, and has begun to join the other nodes.
+	formed bool
 	// source is Pacemaker's document at the last load.
 	source *cib.Document
 	// passed is the StatusRevision of the state that has passed the gate.
@@ -94,7 +96,7 @@ func (m *mover) see(w *world) {
 	}
 }
 
-// explain adds to an error why nodes were not reached.
+// explain adds to an error why nodes were not reached, or may not have joined.
 func (m *mover) explain(err error) error {
 	if err == nil || admin.Code(err) == "not-movable" {
 		return err
@@ -104,6 +106,9 @@ func (m *mover) explain(err error) error {
 		if why := m.unreached[name]; why != nil {
 			text += fmt.Sprintf("\nnode %s: %v", name, why)
 		}
+	}
+	if m.formed && m.source == nil {
+		text += fmt.Sprintf("\ndoes the firewall let 5404/tcp and %d/udp through between the nodes?", datagramPort(m.conf))
 	}
 	return admin.Failf("move-unfinished", "%s", text)
 }
@@ -210,13 +215,14 @@ func (m *mover) form(ctx context.Context) error {
 	if err := proposeStep(ctx, command.TakeoverStep{Phase: command.PhaseRehearsing}); err != nil {
 		return err
 	}
+	m.formed = true
 	for _, name := range slices.DeleteFunc(m.names(), func(name string) bool { return name == m.self }) {
 		token, err := quorate().Token(ctx, api.TokenRequest{Node: name})
 		if err != nil {
 			return err
 		}
 		if _, err := m.call(ctx, name, &request{Op: opJoin, Join: &api.JoinRequest{Token: token.Token, Node: name, Links: m.links[name]}}); err != nil {
-			return fmt.Errorf("%w; does the firewall let 5404/tcp and %d/udp through?", err, datagramPort(m.conf))
+			return err
 		}
 	}
 	return nil
@@ -258,15 +264,15 @@ func (m *mover) load(ctx context.Context) error {
 
 // everyAttribute is the change of the attributes to those of a document, with the values that wait for their dampening overruled.
 func everyAttribute(st *command.State, theirs *cib.Document) []command.Attribute {
-	editor := cib.NewEditor(st.Document)
+	ed := cib.NewEditor(st.Document)
 	for _, a := range st.Attributes {
 		for _, v := range a.Values {
 			if n := st.Document.Status.Node(v.Node); n != nil && a.Waits() {
-				editor.SetTransient(editor.Node(n.Name, n.ID), a.Name, cmp.Or(v.Value, "deleted"))
+				ed.SetTransient(ed.Node(n.Name, n.ID), a.Name, cmp.Or(v.Value, "deleted"))
 			}
 		}
 	}
-	return attributeChanges(editor.Document(), theirs)
+	return attributeChanges(ed.Document(), theirs)
 }
 
 func (m *mover) loadConfiguration(ctx context.Context, st *command.State, wanted *cib.Document) error {

@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -150,6 +151,32 @@ func (c *call) moveOptions() (migrate.Options, error) {
 	return o, nil
 }
 
+// move runs a move and prints its progress. A terminal that is stopped must not hold it up while nobody manages.
+func (s *Shell) move(ctx context.Context, cluster *migrate.Cluster, o migrate.Options) (time.Duration, error) {
+	const most = 10000 // lines that wait; further ones are dropped
+	lines, began := make(chan func(), most), time.Now()
+	later := func(show func()) {
+		select {
+		case lines <- show:
+		default:
+		}
+	}
+	o.Progress = func(text string) {
+		seconds := time.Since(began).Seconds()
+		later(func() { s.printf("%5.1f s  %s\n", seconds, text) })
+	}
+	o.Note = func(f migrate.Finding) { later(func() { s.warn("%s", f) }) }
+	var printer sync.WaitGroup
+	printer.Go(func() {
+		for show := range lines {
+			show()
+		}
+	})
+	defer printer.Wait()
+	defer close(lines)
+	return cluster.Move(ctx, o)
+}
+
 func (s *Shell) cmdMigrateMove(c *call) error {
 	o, err := c.moveOptions()
 	if err != nil {
@@ -161,12 +188,9 @@ func (s *Shell) cmdMigrateMove(c *call) error {
 	}
 	defer cluster.Close()
 	// Each of these calls the move off, and none ends this process before somebody manages again.
-	ctx, stop := signal.NotifyContext(c.ctx, os.Interrupt, syscall.SIGHUP, syscall.SIGPIPE)
+	ctx, stop := signal.NotifyContext(c.ctx, os.Interrupt, syscall.SIGHUP, syscall.SIGPIPE, syscall.SIGTSTP)
 	defer stop()
-	began := time.Now()
-	o.Progress = func(text string) { s.printf("%5.1f s  %s\n", time.Since(began).Seconds(), text) }
-	o.Note = func(f migrate.Finding) { s.warn("%s", strings.TrimSuffix(f.Subject+": "+f.Text+"; "+f.Remedy, "; ")) }
-	unmanaged, err := cluster.Move(ctx, o)
+	unmanaged, err := s.move(ctx, cluster, o)
 	switch {
 	case err != nil:
 		status := cluster.Status(context.WithoutCancel(ctx))

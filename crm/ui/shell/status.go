@@ -324,7 +324,9 @@ func (s *Shell) statusText(cluster *model.Cluster, snap *editor.Snapshot, leader
 	if !cluster.Options.FencingEnabled {
 		s.printf("  * Fencing is OFF: after a node loss, data may be used by two nodes at once\n")
 	}
-	if cluster.Options.Maintenance {
+	if snap.State != nil && snap.State.Held() {
+		s.printf("  * HELD for a move from or to Pacemaker: see \"crm migrate status\"\n")
+	} else if cluster.Options.Maintenance {
 		s.printf("  * MAINTENANCE MODE: \"crm maintenance off\" ends it\n")
 	}
 	if cluster.Options.StopAll {

@@ -370,7 +370,9 @@ func (m *Machine) stay(v *View) Step {
 		m.cleaned = true
 		return Step{Kind: Detach, Nodes: attached}
 	}
-	if running := v.names(func(n *Node) bool { return n.Corosync }); running != nil && !m.done[StopCorosync] {
+	// A healthy node that was not reached may still run Pacemaker, which must not lose its quorum.
+	unknown := v.names(func(n *Node) bool { return !n.Reached && n.Online })
+	if running := v.names(func(n *Node) bool { return n.Corosync }); running != nil && unknown == nil && !m.done[StopCorosync] {
 		return Step{Kind: StopCorosync, Nodes: running}
 	}
 	switch m.goal {
