@@ -134,7 +134,7 @@ def fault(c: Cluster, goal: str, step: str, kind: str, turn: bool) -> None:
     expect(not awaited, f"there was no step '{step}'")
     then = next(g for g in GOALS if (g != goal) == turn)
     if kind in ("kill", "own-power"):
-        until("the locks to be free", lambda: "another crm migrate" not in c.migrate("n1", then)[1])
+        c.migrate("n1", then)  # it cannot reach its goal without the lost node, but it puts a manager in charge
     until("a manager", lambda: c.manager() in judge.MANAGERS, limit=30)
     if victim:
         until("the fencing", lambda: any(e.operation == "fence" and e.node == victim for e in c.events()[since:]))

@@ -1,4 +1,5 @@
 """Machines of namespaces that boot Debian with systemd and sshd. Each has a disk, a cable and a power switch."""
+import contextlib
 import os
 import shutil
 import signal
@@ -41,6 +42,15 @@ def until(what: str, done: Callable[[], object], limit: float = 180) -> None:
             last = f": {e}"
         time.sleep(0.3)
     raise Failure(f"waited {limit} s for {what}{last}")
+
+
+def reap_orphans() -> None:
+    """A command in a machine becomes a child of the lab when its nsenter is killed, and the machine cannot end before it."""
+    for status in Path("/proc").glob("[0-9]*/status"):
+        with contextlib.suppress(OSError):  # the process may have gone
+            fields = dict(line.split(":", 1) for line in status.read_text().splitlines())
+            if int(fields["PPid"]) == os.getpid() and len(fields["NSpid"].split()) > 1:
+                os.waitpid(int(fields["Pid"]), os.WNOHANG)
 
 
 def corosync_conf(names: list[str]) -> str:
@@ -92,7 +102,7 @@ class Machine:
         file.chmod(mode)
 
     def install(self, key: Path) -> None:
-        run("sh", TOP / "docs/dist/install.sh", "install", env={**os.environ, "DESTDIR": str(self.disk), "COMPAT_DIR": "/usr/lib/quorate/bin"})
+        run("cp", "-a", f"{self.lab.folder}/installed/.", self.disk)
         self.write("/etc/hostname", self.name + "\n")
         self.write("/etc/machine-id", os.urandom(16).hex() + "\n")
         self.write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"10.77.0.{n[1]} {n}\n" for n in IDS))
@@ -145,7 +155,9 @@ class Machine:
         if not self.process:
             return
         os.kill(self.pid, signal.SIGKILL)
-        self.process.wait()
+        while self.process.poll() is None:
+            reap_orphans()
+            time.sleep(0.01)
         self.process = None
         self.lab.note(f"lab {self.name} off -")
         for folder, _, _ in os.walk(self.group, topdown=False):
@@ -177,6 +189,8 @@ class Lab:
         self.groups.mkdir()
         run("ip", "-batch", "-", stdin="link add lan type bridge\naddr add 10.77.0.254/24 dev lan\nlink set lan up\n")
         key = root / "etc/ssh/ssh_host_ed25519_key"  # a pair of keys that is at hand
+        run("sh", TOP / "docs/dist/install.sh", "install",
+            env={**os.environ, "DESTDIR": str(folder / "installed"), "COMPAT_DIR": "/usr/lib/quorate/bin"})
         self.machines = {name: Machine(self, name) for name in names}
         for m in self.machines.values():
             m.install(key)

@@ -33,7 +33,17 @@ type Cluster struct {
 }
 
 // Connect reaches the nodes of the cluster that this machine belongs to. With lock it keeps other moves away until Close.
+// It waits for as long as the locks of a coordinator last that was lost.
 func Connect(ctx context.Context, lock bool) (*Cluster, error) {
+	for end := time.Now().Add(coordinatorSilence + 5*time.Second); ; time.Sleep(time.Second) {
+		c, err := connect(ctx, lock)
+		if !errors.Is(err, errBusy) || ctx.Err() != nil || time.Now().After(end) {
+			return c, err
+		}
+	}
+}
+
+func connect(ctx context.Context, lock bool) (*Cluster, error) {
 	if os.Geteuid() != 0 {
 		return nil, admin.Failf("denied", "crm migrate is for root, unless it reads the files of a crm_report")
 	}

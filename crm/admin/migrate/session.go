@@ -35,7 +35,7 @@ const lockFile = "/run/quorate-migrate.lock"
 const greeting = "crm migrate node "
 
 // errBusy says that another coordinator has a node.
-var errBusy = errors.New("another crm migrate is at work; the locks of one that was lost end after 15 s")
+var errBusy = errors.New("another crm migrate is at work")
 
 type message struct {
 	Request *request `json:",omitempty"`

@@ -188,8 +188,9 @@ func (s *Shell) cmdMigrateMove(c *call) error {
 	}
 	defer cluster.Close()
 	// Each of these calls the move off, and none ends this process before somebody manages again.
-	ctx, stop := signal.NotifyContext(c.ctx, os.Interrupt, syscall.SIGHUP, syscall.SIGPIPE, syscall.SIGTSTP)
+	ctx, stop := signal.NotifyContext(c.ctx, os.Interrupt, syscall.SIGHUP, syscall.SIGTSTP)
 	defer stop()
+	defer survive(syscall.SIGPIPE)() // It also comes from the connection to a node that was lost.
 	unmanaged, err := s.move(ctx, cluster, o)
 	switch {
 	case err != nil:
@@ -248,7 +249,13 @@ func (s *Shell) cmdMigrateNode(c *call) error {
 		return c.usage("%q is not known", args[0])
 	}
 	// What was begun is finished, whatever becomes of the connection.
-	_, stop := signal.NotifyContext(c.ctx, syscall.SIGHUP, syscall.SIGPIPE)
-	defer stop()
+	defer survive(syscall.SIGHUP, syscall.SIGPIPE)()
 	return migrate.Serve(c.ctx, s.cfg.In, s.out, has["--lock"])
+}
+
+// survive lets signals have no effect on this process until end is called. Unlike ignored ones, they still end its children.
+func survive(signals ...os.Signal) (end func()) {
+	dropped := make(chan os.Signal, 1)
+	signal.Notify(dropped, signals...)
+	return func() { signal.Stop(dropped) }
 }
