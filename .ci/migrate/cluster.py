@@ -16,11 +16,13 @@ def expect(condition: object, text: str) -> None:
 
 
 class Cluster:
-    def __init__(self, lab: Lab) -> None:
-        """Boots Pacemaker with cluster.crm."""
+    def __init__(self, lab: Lab, services: bool) -> None:
+        """Boots Pacemaker with cluster.crm, or without services with its fencing and options alone."""
         self.lab, self.n = lab, lab.machines
         self.gaps: dict[str, list[float]] = {"run": [], "back": []}
         text = (HERE / "cluster.crm").read_text()
+        if not services:
+            text = "".join(re.findall(r"^(?:primitive power|rsc_defaults|op_defaults|property) .*\n", text, re.M))
         if "n3" not in lab.names:
             text = text.replace(" n3: power", "").replace(" n3", "")
         self.resources = [r for r in re.findall(r"^primitive (\S+)", text, re.M) if r != "power"]
