@@ -84,6 +84,7 @@ func main() {
 					&cli.StringFlag{Name: "document", Usage: "file whose section \"peer\", \"release\" or of this profile is replaced"}),
 				Action: measure,
 			},
+			twinCommand(),
 		},
 	}
 	if err := app.Run(os.Args); err != nil {

@@ -227,6 +227,17 @@ func (m *machine) powered() (*host, error) {
 
 func (m *machine) address(link int) string { return fmt.Sprintf("10.%d.0.%d", 77+link, m.index+1) }
 
+// command is the command line of the program that a machine runs.
+func (c *cluster) command(m *machine) []string {
+	if c.program != nil {
+		return c.program(m)
+	}
+	return []string{filepath.Join(c.bin, "quorated"), "--root", m.root}
+}
+
+// tapsMade numbers the tap devices, whose names must differ between clusters that run side by side.
+var tapsMade atomic.Uint32
+
 // on gives a machine power: its daemon starts. On a machine that is on it does nothing.
 func (c *cluster) on(m *machine) error {
 	m.mu.Lock()
@@ -235,17 +246,13 @@ func (c *cluster) on(m *machine) error {
 		return nil
 	}
 	env := []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "QUORATE_ROOT=" + m.root, "GOTRACEBACK=all"}
-	argv := []string{filepath.Join(c.bin, "quorated"), "--root", m.root}
-	if c.program != nil {
-		argv = c.program(m)
-	}
-	h, err := startHost(m.name, m.index, m.root, argv, env, m.log)
+	h, err := startHost(m.name, m.index, m.root, c.command(m), env, m.log)
 	if err != nil {
 		return err
 	}
 	var taps, addresses []string
 	for l := range links {
-		name := fmt.Sprintf("%sl%d", m.name, l)
+		name := fmt.Sprintf("tap%d", tapsMade.Add(1))
 		if err = c.sw.OpenTap(m.index, l, name); err != nil {
 			break
 		}

@@ -6,15 +6,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"os/user"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // peer is corosync with Pacemaker, as installed on this computer, with the same agents, power switch and network.
@@ -62,14 +58,18 @@ func newPeer(c *cluster, profile string, n int, monitor string, grouped bool) *p
 	return p
 }
 
-// form implements system.
-func (p *peer) form(ctx context.Context) error {
+// boot configures corosync on all machines and gives them power.
+func (p *peer) boot() error {
 	var conf strings.Builder
 	fmt.Fprintf(&conf, "totem {\n version: 2\n cluster_name: lab\n transport: knet\n crypto_cipher: aes256\n crypto_hash: sha256\n")
 	if p.token > 0 {
 		fmt.Fprintf(&conf, " token: %d\n", p.token.Milliseconds())
 	}
-	conf.WriteString("}\nsystem {\n sched_rr: no\n move_to_root_cgroup: no\n}\nquorum {\n provider: corosync_votequorum\n}\nlogging {\n to_stderr: no\n to_logfile: yes\n logfile: /var/log/corosync.log\n to_syslog: no\n}\nnodelist {\n")
+	conf.WriteString("}\nsystem {\n sched_rr: no\n move_to_root_cgroup: no\n}\nquorum {\n provider: corosync_votequorum\n")
+	if len(p.nodes) == 2 {
+		conf.WriteString(" two_node: 1\n")
+	}
+	conf.WriteString("}\nlogging {\n to_stderr: no\n to_logfile: yes\n logfile: /var/log/corosync.log\n to_syslog: no\n}\nnodelist {\n")
 	for _, m := range p.nodes {
 		fmt.Fprintf(&conf, " node {\n  nodeid: %d\n  name: %s\n", m.index+1, m.name)
 		for l := range links {
@@ -87,6 +87,14 @@ func (p *peer) form(ctx context.Context) error {
 		if err := p.on(m); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// form implements system.
+func (p *peer) form(ctx context.Context) error {
+	if err := p.boot(); err != nil {
+		return err
 	}
 	if err := p.poll(ctx, 90*time.Second, "the peer's first election", func() error {
 		_, err := p.leader(ctx)
@@ -208,74 +216,4 @@ func (p *peer) standby(m *machine, on bool) error {
 		}
 	}
 	return nil
-}
-
-// PeerNode is what a machine runs that is measured with the peer: it gives corosync and Pacemaker folders of their own,
-// agents and a fence agent, and starts them. It ends when one of them does.
-func PeerNode(base, root string) error {
-	own := filepath.Join(root, "peer")
-	hacluster, err := user.Lookup("hacluster")
-	if err != nil {
-		return err
-	}
-	uid, _ := strconv.Atoi(hacluster.Uid)
-	gid, _ := strconv.Atoi(hacluster.Gid)
-	for _, name := range []string{"lib-corosync", "lib-pacemaker", "lib-pacemaker/cib", "lib-pacemaker/pengine", "lib-pacemaker/cores", "log", "log/pacemaker"} {
-		if err := os.MkdirAll(filepath.Join(own, name), 0o755); err != nil {
-			return err
-		}
-		if strings.Contains(name, "pacemaker") {
-			if err := os.Chown(filepath.Join(own, name), uid, gid); err != nil {
-				return err
-			}
-		}
-	}
-	for _, at := range []string{"/run", "/dev/shm"} {
-		if err := unix.Mount("tmpfs", at, "tmpfs", unix.MS_NOSUID|unix.MS_NODEV, ""); err != nil {
-			return fmt.Errorf("mount %s: %w", at, err)
-		}
-	}
-	for from, at := range map[string]string{filepath.Join(own, "etc"): "/etc/corosync", filepath.Join(own, "lib-corosync"): "/var/lib/corosync",
-		filepath.Join(own, "lib-pacemaker"): "/var/lib/pacemaker", filepath.Join(own, "log"): "/var/log", filepath.Join(base, "agents", "ocf"): "/usr/lib/ocf/resource.d"} {
-		if err := unix.Mount(from, at, "", unix.MS_BIND, ""); err != nil {
-			return fmt.Errorf("mount %s: %w", at, err)
-		}
-	}
-	if err := unix.Mount("overlay", "/usr/sbin", "overlay", unix.MS_RDONLY, "lowerdir="+filepath.Join(base, "agents", "fence")+":/usr/sbin"); err != nil {
-		return fmt.Errorf("mount /usr/sbin: %w", err)
-	}
-	ended := make(chan error, 2)
-	start := func(name string, args ...string) error {
-		cmd := exec.Command(name, args...)
-		cmd.Env = append(os.Environ(), "PCMK_logfile=/var/log/pacemaker/pacemaker.log", "PCMK_logpriority=error")
-		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		if err := cmd.Start(); err != nil {
-			return err
-		}
-		go func() { ended <- fmt.Errorf("%s ended: %w", name, ending(cmd.Wait())) }()
-		return nil
-	}
-	if err := start("corosync", "-f"); err != nil {
-		return err
-	}
-	for exec.Command("corosync-cfgtool", "-s").Run() != nil {
-		select {
-		case err := <-ended:
-			return err
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
-	if err := start("pacemakerd", "-f"); err != nil {
-		return err
-	}
-	return <-ended
-}
-
-// ending is the error of a program that must not end, or one that says that it had none.
-func ending(err error) error {
-	if err == nil {
-		return errors.New("exit status 0")
-	}
-	return err
 }

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/quorate/quorate/crm/lab"
+	"github.com/quorate/quorate/crm/lab/twin"
+)
+
+func twinCommand() *cli.Command {
+	return &cli.Command{
+		Name: "twin", Usage: "play scenarios on Pacemaker and on Quorate, and compare what agents and tools see; needs root",
+		ArgsUsage: "[SCENARIO...]",
+		Description: "A scenario is a name, a file, a seed, or seeds FIRST-LAST. Without any, all that have names are played.\n" +
+			"Example: .ci/with-pacemaker bin/quorate-lab twin failures 1-20\nNames: " + strings.Join(twin.Names(), ", "),
+		Flags: []cli.Flag{
+			dirFlag(),
+			&cli.IntFlag{Name: "jobs", Value: 6, Usage: "scenarios that run side by side"},
+			&cli.IntFlag{Name: "tries", Value: 3, Usage: "how often Pacemaker, whose runs vary, plays a scenario that differs"},
+			&cli.StringFlag{Name: "results", Value: "bin/twin", Usage: "folder of the recordings; those of the same programs are used again"},
+			&cli.BoolFlag{Name: "keep", Usage: "keep the machines' state and logs"},
+		},
+		Action: runTwin,
+	}
+}
+
+func runTwin(c *cli.Context) error {
+	scenarios, err := twin.Select(c.Args().Slice(), os.ReadFile)
+	if err != nil {
+		return err
+	}
+	if err := isolated(); err != nil {
+		return err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	return lab.RunTwin(ctx, lab.TwinConfig{
+		Scenarios: scenarios, Bin: filepath.Dir(self), Dir: c.String("dir"), Results: c.String("results"),
+		Jobs: c.Int("jobs"), Tries: c.Int("tries"), Keep: c.Bool("keep"), Out: os.Stdout,
+	})
+}

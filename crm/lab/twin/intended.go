@@ -1,0 +1,102 @@
+package twin
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const metaPrefix = "OCF_RESKEY_CRM_meta_"
+
+// intended lists the differences that docs/fidelity.md explains, under the names that they have there. Each matches as
+// narrowly as it can, so that it hides no other.
+var intended = []struct {
+	name    string
+	matches func(p *stepPair, d Difference) bool
+}{
+	{"the daemon's variables", variables("GOTRACEBACK", "HA_LOGD", "HA_LOGFILE", "HA_RSCTMP", "HA_SBIN_DIR", "HA_VARRUN", "HOME", "LC_ALL",
+		"PATH", "PCMK_logfile", "PCMK_logpriority", "PCMK_watchdog", "QUORATE_RUN", "SHELL", "PCMK_service", "OCF_RESKEY_crm_feature_set")},
+	{"a fence agent's variables", func(p *stepPair, d Difference) bool {
+		return variables("OCF_OUTPUT_FORMAT", "QUORATE_ROOT")(p, d) && d.Call.Resource == fenceAgentName
+	}},
+	{"defaults are spelled out", spelledOut},
+	{"a reboot in three calls", func(p *stepPair, d Difference) bool {
+		return variables("input action")(p, d) && d.Theirs == "reboot" && d.Ours == "off"
+	}},
+	{"the reason of a timeout", reworded(KindStatus, `Resource agent did not complete within .*?(;|$)`, `timed out after .*?(;|$)`)},
+	{"no waiting for replies", withoutReplies},
+	{"an attribute that no node has", reworded(KindTools, `does not exist\nexit 78`, `does not exist\nexit 105`)},
+	{"cleanup probes what a probe found", cleanupProbes},
+	{"the monitor after on-fail=demote", monitorAfterDemote},
+	{"a fence device stays started", deviceStaysStarted},
+}
+
+// intendedAs returns the name under which a difference is intended, or "".
+func intendedAs(p *stepPair, d Difference) string {
+	for _, known := range intended {
+		if known.matches(p, d) {
+			return known.name
+		}
+	}
+	return ""
+}
+
+func variables(names ...string) func(*stepPair, Difference) bool {
+	return func(_ *stepPair, d Difference) bool {
+		return d.Kind == KindEnvironment && slices.Contains(names, d.Subject)
+	}
+}
+
+// reworded matches texts that are the same but for what the two patterns find.
+func reworded(kind Kind, theirs, ours string) func(*stepPair, Difference) bool {
+	theirWords, ourWords := regexp.MustCompile(theirs), regexp.MustCompile(ours)
+	return func(_ *stepPair, d Difference) bool {
+		return d.Kind == kind && theirWords.ReplaceAllString(d.Theirs, "*") == ourWords.ReplaceAllString(d.Ours, "*")
+	}
+}
+
+// spelledOut matches variables that Pacemaker leaves unset, if they have the value that this stands for.
+func spelledOut(_ *stepPair, d Difference) bool {
+	if d.Kind != KindEnvironment || d.Theirs != absent {
+		return false
+	}
+	switch d.Subject {
+	case "OCF_CHECK_LEVEL", metaPrefix + "interval":
+		return d.Ours == "0"
+	case "OCF_RESKEY_OCF_CHECK_LEVEL":
+		return d.Ours == d.Call.Environment["OCF_CHECK_LEVEL"]
+	case metaPrefix + "name":
+		return strings.HasPrefix(strings.Replace(d.Call.Operation, "probe", "monitor", 1), d.Ours)
+	}
+	return d.Subject == metaPrefix+"op_target_rc"
+}
+
+var replies = regexp.MustCompile(`(?m)^(Waiting for \d+ repl(y|ies) from the controller|\.\.\. got reply.*)\n`)
+
+// withoutReplies matches the output of a cleanup, whose lines Pacemaker has in the order in which nodes have joined. Of
+// a refresh of everything it says nothing else.
+func withoutReplies(p *stepPair, d Difference) bool {
+	lines := func(text string) []string { return slices.Sorted(strings.Lines(text)) }
+	ours := d.Ours
+	if strings.HasSuffix(p.ours.Step, "--refresh") {
+		ours = strings.TrimPrefix(ours, "Cleaned up all resources on all nodes\n")
+	}
+	return d.Kind == KindOutput && strings.Contains(d.Ours, "Cleaned up") &&
+		slices.Equal(lines(replies.ReplaceAllString(d.Theirs, "")), lines(ours))
+}
+
+func cleanupProbes(p *stepPair, d Difference) bool {
+	return d.Kind == KindCalls && strings.Contains(p.ours.Step, "--cleanup") && d.Theirs == "" && (d.Ours == "probe" || d.Ours == "probe=8")
+}
+
+func monitorAfterDemote(p *stepPair, d Difference) bool {
+	return d.Kind == KindMonitors && d.Theirs == "" && strings.Contains(p.scenario.Text, "on-fail=demote") &&
+		slices.ContainsFunc(p.ours.Calls, func(c Call) bool { return c.Result == "9" && d.Ours == c.Node+" "+c.Resource+" "+c.Operation })
+}
+
+// deviceStaysStarted matches the fence device in and after a maintenance with a refresh.
+func deviceStaysStarted(p *stepPair, d Difference) bool {
+	refreshed := slices.ContainsFunc(p.scenario.Steps[:p.step+1], func(s Step) bool { return strings.HasSuffix(s.Line, "--refresh") })
+	return refreshed && (d.Kind == KindStatus && d.Theirs == "resource power Stopped" ||
+		d.Kind == KindCalls && strings.HasPrefix(d.Subject, fenceAgentName) && d.Theirs == "monitor" && d.Ours == "")
+}

@@ -1,0 +1,141 @@
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/crm/lab/twin"
+)
+
+const (
+	// restLimit is how long a cluster may take to come to rest after a step.
+	restLimit = 90 * time.Second
+	// quietTime is how long no agent must have been called, routine monitors aside. It exceeds their intervals.
+	quietTime = 1500 * time.Millisecond
+	// noQuorumTime is how long a cluster without quorum is watched, as it has no leader that could say that it is idle.
+	noQuorumTime = 6 * time.Second
+	lookEvery    = 200 * time.Millisecond
+)
+
+var errRestless = errors.New("no rest")
+
+// awaitRest waits until agents are not called any more and the stack's own tools say that all is done. It notes the
+// monitors that run then, and the status.
+func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
+	why := errors.New("agents are called again and again")
+	for began := time.Now(); time.Since(began) < restLimit; {
+		log, err := p.agentLog(0)
+		if err != nil {
+			return err
+		}
+		quiet := quietTime
+		if !p.expectsQuorum() {
+			quiet = noQuorumTime
+		}
+		monitors, err := p.watch(ctx, len(log), quiet)
+		if errors.Is(err, errRestless) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		var status *twin.Status
+		if status, why = p.idle(); why != nil {
+			continue
+		}
+		since, err := p.agentLog(len(log))
+		if err != nil {
+			return err
+		}
+		if _, calls := twin.Ticks(since); calls == 0 {
+			outcome.Monitors, outcome.Status = monitors, status.Facts
+			return nil
+		}
+		why = errors.New("agents are called although the cluster says that it is idle")
+	}
+	return fmt.Errorf("%w: %w", errRestless, why)
+}
+
+// watch follows the agents' log from a place on, and returns errRestless as soon as it has a call. Otherwise it returns
+// the recurring monitors once each has run twice, so that none is missed on a computer that stalls.
+func (p *player) watch(ctx context.Context, from int, quiet time.Duration) ([]string, error) {
+	for began := time.Now(); ; {
+		if err := sleep(ctx, lookEvery); err != nil {
+			return nil, err
+		}
+		log, err := p.agentLog(from)
+		if err != nil {
+			return nil, err
+		}
+		ticks, calls := twin.Ticks(log)
+		unfinished := slices.Contains(slices.Collect(maps.Values(ticks)), 1)
+		switch took := time.Since(began); {
+		case calls > 0 || unfinished && took > 3*quiet:
+			return nil, errRestless
+		case took > quiet && !unfinished:
+			return slices.Sorted(maps.Keys(ticks)), nil
+		}
+	}
+}
+
+// agentLog returns the whole lines of the agents' log from a place on.
+func (p *player) agentLog(from int) (string, error) {
+	data, err := os.ReadFile(filepath.Join(p.dir, "calls", "log"))
+	if err != nil {
+		return "", err
+	}
+	log := string(data[from:])
+	return log[:strings.LastIndexByte(log, '\n')+1], nil
+}
+
+func (p *player) expectsQuorum() bool {
+	up := len(p.up())
+	return 2*up > len(p.nodes) || up == 1 && len(p.nodes) == 2
+}
+
+// idle returns the status if the cluster has taken note of all that has happened to its machines and has nothing to do.
+func (p *player) idle() (*twin.Status, error) {
+	out, err := p.shell("crm_mon --output-as=xml --inactive --exclude=fencing 2>/dev/null")
+	if err != nil {
+		return nil, err
+	}
+	status, err := twin.ReadStatus(out)
+	switch {
+	case err != nil:
+		return nil, err
+	case status.Quorate != p.expectsQuorum():
+		return nil, fmt.Errorf("quorum is %v", status.Quorate)
+	case !status.Quorate:
+		return status, nil
+	}
+	for _, m := range p.nodes {
+		want := "offline"
+		if slices.Contains(p.up(), m) {
+			want = "online"
+		}
+		if got := status.Nodes[m.name]; got != want {
+			return nil, fmt.Errorf("%s is %s", m.name, got)
+		}
+	}
+	out, err = p.shell("crmadmin --timeout 5000 --status " + status.Leader)
+	if err == nil && !strings.Contains(out, "S_IDLE") {
+		err = errors.New(strings.TrimSpace(out))
+	}
+	return status, err
+}
+
+// sleep waits for a while, or until ctx ends.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
+	}
+}
