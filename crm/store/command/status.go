@@ -508,7 +508,9 @@ func (n *State) cancelled(ed *cib.Editor, i int, p *Pending) {
 		st = ed.State(i)
 		task := p.Attributes["CRM_meta_operation"]
 		st.History[h].Operations = slices.DeleteFunc(st.History[h].Operations, func(op cib.HistoryOp) bool {
-			return op.Interval == p.IntervalMS && (task == "" || op.Operation == task)
+			// The last failure stays, as in dropRecurring: the monitor of a failed promoted instance is cancelled before its demote.
+			failure := n.Feature >= Level4 && strings.HasSuffix(op.ID, "_last_failure_0")
+			return op.Interval == p.IntervalMS && (task == "" || op.Operation == task) && !failure
 		})
 		return
 	}
