@@ -164,14 +164,15 @@ func TestEnvironment(t *testing.T) {
 	got := Environment(host, validRequest(), map[string]Secret{"password": NewSecret("pw x\ny")})
 	want := []string{
 		"HA_DEBUGLOG=/var/log/q.log", "HA_LOGD=no", "HA_LOGFACILITY=daemon", "HA_LOGFILE=/var/log/q.log", "HA_RSCTMP=/run/q/rsctmp",
-		"HA_SBIN_DIR=/opt/q/bin", "HA_VARRUN=/run/q/rsctmp", "HA_cluster_type=corosync", "HA_debug=0", "HA_logfacility=daemon", "HOME=/", "LC_ALL=C.UTF-8",
-		"OCF_CHECK_LEVEL=10", "OCF_EXIT_REASON_PREFIX=ocf-exit-reason:", "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1",
+		"HA_SBIN_DIR=/opt/q/bin", "HA_VARRUN=/run/q/rsctmp", "HA_cluster_type=corosync", "HA_debug=0", "HA_logfacility=daemon",
+		"HA_mcp=true", "HA_quorum_type=corosync", "HOME=/", "LC_ALL=C.UTF-8",
+		"OCF_CHECK_LEVEL=10", "OCF_EXIT_REASON_PREFIX=ocf-exit-reason:", "OCF_OUTPUT_FORMAT=text", "OCF_RA_VERSION_MAJOR=1", "OCF_RA_VERSION_MINOR=1",
 		"OCF_RESKEY_CRM_meta_clone_max=2", "OCF_RESKEY_CRM_meta_interval=10000", "OCF_RESKEY_CRM_meta_name=monitor",
 		"OCF_RESKEY_CRM_meta_notify_type=pre", "OCF_RESKEY_CRM_meta_on_node=n1", "OCF_RESKEY_CRM_meta_timeout=20000",
 		"OCF_RESKEY_OCF_CHECK_LEVEL=10", "OCF_RESKEY_crm_feature_set=3.16.2", "OCF_RESKEY_ip=10.0.0.1", "OCF_RESKEY_password=pw x\ny",
 		"OCF_RESOURCE_INSTANCE=db:0", "OCF_RESOURCE_PROVIDER=heartbeat", "OCF_RESOURCE_TYPE=Dummy", "OCF_ROOT=/usr/lib/ocf",
-		"PATH=/opt/q/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "PCMK_debug=0", "PCMK_logfacility=daemon",
-		"PCMK_logfile=/var/log/q.log", "PCMK_service=quorated", "QUORATE_ROOT=/srv/q1", "SHELL=/bin/sh",
+		"PATH=/opt/q/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "PCMK_cluster_type=corosync", "PCMK_debug=0", "PCMK_logfacility=daemon",
+		"PCMK_logfile=/var/log/q.log", "PCMK_mcp=true", "PCMK_quorum_type=corosync", "PCMK_service=quorated", "QUORATE_ROOT=/srv/q1", "SHELL=/bin/sh",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("Environment() =\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -225,6 +225,11 @@ func BaseEnvironment(host Host) map[string]string {
 		"PCMK_logfacility": orElse(host.LogFacility, "daemon"),
 		"PCMK_service":     "quorated",
 	}
+	// Older agents ask these whether a cluster with quorum has started them, and which tools they may call.
+	for _, name := range []string{"HA_quorum_type", "PCMK_quorum_type", "PCMK_cluster_type"} {
+		env[name] = env["HA_cluster_type"]
+	}
+	env["HA_mcp"], env["PCMK_mcp"] = "true", "true"
 	debug := "0"
 	if host.Debug {
 		debug = "1"
@@ -262,6 +267,7 @@ func Environment(host Host, req Request, secrets map[string]Secret) []string {
 	env["OCF_RA_VERSION_MAJOR"] = "1"
 	env["OCF_RA_VERSION_MINOR"] = "1"
 	env["OCF_EXIT_REASON_PREFIX"] = ReasonPrefix
+	env["OCF_OUTPUT_FORMAT"] = "text"
 	env["OCF_RESOURCE_INSTANCE"] = req.Resource
 	env["OCF_RESOURCE_TYPE"] = req.Agent.Type
 	env["OCF_RESOURCE_PROVIDER"] = req.Agent.Provider
