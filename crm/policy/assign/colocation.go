@@ -470,9 +470,23 @@ func (a *assigner) applyClone(x, p *model.Resource, c *model.Colocation) {
 		a.restrict(x, c, at, nil)
 		return
 	}
+	full := placedInstances(p) >= p.Clone.Max
 	for _, instance := range p.Children {
-		a.apply(x, instance, c)
+		// An instance that is one too many is no primary that has stopped: it was never to be placed.
+		if !full || !instance.Removed {
+			a.apply(x, instance, c)
+		}
 	}
+}
+
+// placedInstances counts the instances of a clone that have a node.
+func placedInstances(clone *model.Resource) (count int) {
+	for _, instance := range clone.Children {
+		if assignedNode(instance) != nil {
+			count++
+		}
+	}
+	return count
 }
 
 // blocked reports whether r or a descendant of it is blocked.
