@@ -132,7 +132,9 @@ func EndResult(w *XMLWriter, code int, message string, errors ...string) {
 // ActiveOnly, Brief, Detail and Sparse mean nothing here.
 func XML(c *model.Cluster, o Options) string {
 	x := &xmlWriter{XMLWriter: NewXML(o.Depth), c: c, o: o}
-	if len(c.Nodes) > 0 && !o.NoNodes {
+	if len(c.Nodes) == 0 && !o.NoNodes {
+		x.Empty("nodes") // the schema demands it
+	} else if !o.NoNodes {
 		x.Open("nodes")
 		for _, n := range c.Nodes {
 			if o.Only.node(n) {
@@ -298,7 +300,7 @@ func (x *xmlWriter) history() {
 			if !r.Removed {
 				a.add("migration-threshold", strconv.Itoa(int(r.MigrationThreshold)))
 				if count > 0 {
-					a.add("fail-count", failCountText(count))
+					a.add("fail-count", strconv.Itoa(int(count)))
 					if last > 0 {
 						a.add("last-failure", localTime(x.c, last))
 					}
@@ -343,13 +345,6 @@ func FailCounts(c *model.Cluster, f func(node, resource string, threshold, failu
 	})
 }
 
-func failCountText(count int32) string {
-	if count >= model.Infinity {
-		return "INFINITY"
-	}
-	return strconv.Itoa(int(count))
-}
-
 func (x *xmlWriter) operation(e *cib.HistoryOp) {
 	a := attributes{"call", strconv.FormatInt(e.CallID, 10), "task", taskName(e), "rc", strconv.Itoa(e.RC), "rc_text", x.o.exitText(e.RC)}
 	if e.Interval > 0 {
@@ -376,8 +371,8 @@ func (x *xmlWriter) failures() {
 	for _, f := range list {
 		e := f.Op
 		reason := e.ExitReason
-		if reason == "" {
-			reason = "none"
+		if reason == "" && e.TransitionMagic == "" {
+			reason = "none" // the word for a record without that attribute; a cluster writes both, if need be empty
 		}
 		key := "op_key"
 		if e.Key == "" {

@@ -110,8 +110,8 @@ func refuseImpersonation(doc *cib.Document) error {
 // accessStyles are the values of cibadmin --show-access.
 var accessStyles = []string{"auto", "color", "text", "namespace"}
 
-// showAccess returns the document in text with marks for what the restricted user may do with each part.
-func showAccess(text []byte, style string) (string, error) {
+// showAccess returns a section of the document in text with marks for what the restricted user may do with each part.
+func showAccess(text []byte, style, scope string) (string, error) {
 	list, enforced, err := permissions(text)
 	if err != nil {
 		return "", err
@@ -124,6 +124,12 @@ func showAccess(text []byte, style string) (string, error) {
 		return "", err
 	}
 	access := list.Access(root)
+	if root = section(root, scope); root == nil {
+		return "", coded(exitNoSuch, "nothing matches %s", scope)
+	}
+	for above := root; above != nil && access[root] == ""; above = above.Parent {
+		access[root] = access[above]
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "<!-- ACLs as evaluated for user %s -->\n", restrictedUser())
 	if style == "namespace" {
@@ -132,7 +138,7 @@ func showAccess(text []byte, style string) (string, error) {
 	} else {
 		writeMarked(&b, root, access, style == "color", 0, "")
 	}
-	return b.String(), nil
+	return strings.ReplaceAll(b.String(), "&apos;", "'"), nil
 }
 
 func markByNamespace(root *xmltree.Element, access map[*xmltree.Element]string) {

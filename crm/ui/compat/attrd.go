@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 
@@ -140,7 +139,7 @@ func (o *attrdOptions) query() error {
 	defer end()
 	values, known := c.attributeValues(o.name)
 	if !known {
-		return fmt.Errorf("%s: %w", o.name, errNotSet)
+		return coded(exitNoSuch, "Could not query value of %s: attribute does not exist", o.name)
 	}
 	if !o.all {
 		node, err := c.node(o.node)

@@ -156,7 +156,7 @@ func (o *attributeOptions) run(rest []string) error {
 		return coded(exitUsage, "only one of --query, --update and --delete")
 	case o.pattern != nil && o.name != "":
 		return coded(exitUsage, "Error: --name and --pattern cannot be used at the same time")
-	case o.pattern != nil && changing && section != "status":
+	case o.pattern != nil && changing && section != "status" && o.f.release().transientPatterns:
 		return coded(exitUsage, "Error: pattern can only be used with query, or with till-reboot update or delete")
 	case o.del && o.name == "" && o.pattern == nil && o.id == "":
 		return coded(exitUsage, "Error: must specify attribute name or pattern to delete")

@@ -167,10 +167,19 @@ func (o *cibadminOptions) run(f *frame) error {
 		err = o.changeFile(file, given, path)
 	}
 	var exists *existsError
-	if errors.As(err, &exists) {
-		fmt.Fprint(f.io.Out, exists.report())
+	switch {
+	case errors.As(err, &exists):
+		fmt.Fprint(f.io.Out, failedCreation(exists.object, "File exists"))
+	case o.what == "create" && exitCode(err) == exitNoPermission && readsNothing():
+		fmt.Fprint(f.io.Out, failedCreation(given, "Permission denied"))
 	}
 	return err
+}
+
+// readsNothing reports whether the ACLs hide the whole document from the user.
+func readsNothing() bool {
+	_, _, err := currentCIB()
+	return exitCode(err) == exitNoPermission
 }
 
 // xml reads the XML that was given.
@@ -246,7 +255,7 @@ func (o *cibadminOptions) query(f *frame, path *xmltree.XPath) error {
 	return err
 }
 
-// queryAccess shows the whole document, as the caller may read it, with the access of another user.
+// queryAccess shows the document, as the caller may read it, with the access of another user.
 func (o *cibadminOptions) queryAccess(f *frame) error {
 	restore := withVariable(userVariable, "")
 	data, err := liveCIB()
@@ -257,7 +266,7 @@ func (o *cibadminOptions) queryAccess(f *frame) error {
 	if file, ok := f.io.Out.(*os.File); ok && o.access == "auto" && term.IsTerminal(int(file.Fd())) {
 		o.access = "color"
 	}
-	marked, err := showAccess(data, o.access)
+	marked, err := showAccess(data, o.access, o.scope)
 	if err != nil {
 		return err
 	}

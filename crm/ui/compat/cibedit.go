@@ -6,10 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"
-	"github.com/quorate/quorate/crm/status"
 )
 
 // changeFile carries a changing command of cibadmin out on a file.
@@ -45,27 +42,6 @@ func (o *cibadminOptions) changeFile(path string, given *xmltree.Element, where 
 		return err
 	}
 	return unopened(file.Rewrite(func(text []byte) ([]byte, error) { return changeText(text, edit, countChange) }), false)
-}
-
-// upgrade translates the older forms in a document, and gives it the schema that a cluster shows.
-func (o *cibadminOptions) upgrade(root *xmltree.Element) error {
-	if !olderSchema(attrOf(root, "validate-with"), status.PacemakerSchema) {
-		return nil
-	}
-	if !o.force {
-		return needsForce(exitUnsafe)
-	}
-	before, _, err := cibxml.Read([]byte(root.String()))
-	if err != nil {
-		return err
-	}
-	after, _ := cib.Upgrade(before)
-	if err := graft(root, before, after); err != nil {
-		return err
-	}
-	root.Set("validate-with", status.PacemakerSchema)
-	raise(root, "admin_epoch", 1)
-	return nil
 }
 
 // sectionParent names the section that holds another.
@@ -238,11 +214,11 @@ func (e *existsError) Error() string {
 	return fmt.Sprintf("<%s id=%q> is there already", e.object.Name, attrOf(e.object, "id"))
 }
 
-// report is what cibadmin prints of the object.
-func (e *existsError) report() *xmltree.Element {
-	update := xmltree.New("failed_update", "id", attrOf(e.object, "id"), "object_type", e.object.Name,
-		"operation", "cib_create", "reason", "File exists")
-	update.Add(e.object.Copy())
+// failedCreation is what cibadmin prints of an object that it could not create.
+func failedCreation(object *xmltree.Element, reason string) *xmltree.Element {
+	update := xmltree.New("failed_update", "id", attrOf(object, "id"), "object_type", object.Name,
+		"operation", "cib_create", "reason", reason)
+	update.Add(object.Copy())
 	failed := xmltree.New("failed")
 	failed.Add(update)
 	return failed

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/policy/model"
 )
 
 // crmadmin is crmadmin: who leads, and what nodes there are.
@@ -79,7 +80,7 @@ func runAdmin(o *output, what, argument string, export, quiet bool) error {
 		switch m := c.state.Member(n.Name); {
 		case m == nil || !m.Online, !l.Quorate && slices.ContainsFunc(l.Peers, lost):
 			return coded(exitNoSuch, "node %s is not online", n.Name)
-		case n.Name == l.Leader && len(c.state.Pending) > 0:
+		case n.Name == l.Leader && (len(c.state.Pending) > 0 || l.Node == l.Leader && !l.Idle):
 			state = "S_TRANSITION_ENGINE"
 		case n.Name == l.Leader:
 			state = "S_IDLE"
@@ -104,9 +105,12 @@ func adminNodes(o *output, c *cluster, kinds string, export, quiet bool) error {
 		o.xml.Open("nodes")
 		defer o.xml.Close("nodes")
 	}
+	listed := false
 	for _, n := range v.Nodes {
 		kind := "cluster"
 		switch {
+		case n.Kind == model.BundleNode:
+			continue // it is not configured as a node
 		case n.IsGuestKind():
 			kind = "guest"
 		case n.Connection != nil:
@@ -115,6 +119,7 @@ func adminNodes(o *output, c *cluster, kinds string, export, quiet bool) error {
 		if kinds != "all" && !slices.Contains(strings.Split(kinds, ","), kind) {
 			continue
 		}
+		listed = true
 		switch {
 		case o.xml != nil:
 			o.xml.Empty("node", "type", kind, "name", n.Name, "id", n.ID)
@@ -125,6 +130,9 @@ func adminNodes(o *output, c *cluster, kinds string, export, quiet bool) error {
 		default:
 			o.printf("%s node: %s (%s)\n", kind, n.Name, n.ID)
 		}
+	}
+	if !listed && !quiet && !export {
+		o.printf("No nodes configured\n")
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,11 +51,14 @@ var resultCodes = []struct {
 	{0, "duplicate_id", "Two or more XML elements have the same ID"},
 }
 
+// otherErrnoNames has the name that Pacemaker's tool gives an error of the system that has two.
+var otherErrnoNames = map[syscall.Errno]string{syscall.EDEADLK: "EDEADLOCK", syscall.EOPNOTSUPP: "EOPNOTSUPP"}
+
 // returnCodes lists the codes of the system and of the library, the latter with their present or their older numbers.
 func returnCodes(present bool) []namedCode {
 	list := []namedCode{{0, "pcmk_rc_ok", "OK"}}
 	for n := 1; n < 134; n++ {
-		if name := unix.ErrnoName(syscall.Errno(n)); name != "" {
+		if name := cmp.Or(otherErrnoNames[syscall.Errno(n)], unix.ErrnoName(syscall.Errno(n))); name != "" {
 			text := syscall.Errno(n).Error()
 			list = append(list, namedCode{n, name, strings.ToUpper(text[:1]) + text[1:]})
 		}

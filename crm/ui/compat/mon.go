@@ -325,7 +325,7 @@ func (m *mon) render() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if m.o.simple {
+	if m.o.simple && m.o.format != "xml" {
 		return simpleStatus(v), nil
 	}
 	o := m.o.status(v)

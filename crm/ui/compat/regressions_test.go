@@ -35,6 +35,7 @@ func TestSimulate_Regressions(t *testing.T) {
 		{"remote-monitor.xml", "-S", "a numbered instance in the history of a remote node counts for an anonymous clone"},
 		{"scores-cloned-group.xml", "-S -s", "no scores are printed for an instance of a cloned group that has none"},
 		{"scores-promotion-colocated.xml", "-S -s", "a colocation by itself and again in a set adds nothing to the promotion score"},
+		{"scores-surplus-primary.xml", "-s", "an instance that is one too many is no stopped primary of an optional colocation"},
 		{"xml-attributes.xml", "-S --output-as=xml", "resources and clones have the attributes maintenance and removed"},
 	} {
 		name, _, _ := strings.Cut(c.file, ".")

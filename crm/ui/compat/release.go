@@ -19,6 +19,8 @@ type release struct {
 	newer func() *regexp.Regexp
 	// oldWords says that results and maintenance are worded as before Pacemaker 2.1.6.
 	oldWords bool
+	// transientPatterns says that crm_attribute changes only transient attributes by a pattern.
+	transientPatterns bool
 }
 
 // releases are what releaseVariable chooses from, by the name in it.
@@ -27,7 +29,7 @@ var releases = map[string]release{
 	"3.0": {version: "3.0.0", api: "2.38", newer: func() *regexp.Regexp {
 		return regexp.MustCompile(`(<resource [^>]*?) removed="\w+"`)
 	}},
-	"2.1": {version: "2.1.5", api: "2.25", oldWords: true, newer: func() *regexp.Regexp {
+	"2.1": {version: "2.1.5", api: "2.25", oldWords: true, transientPatterns: true, newer: func() *regexp.Regexp {
 		return regexp.MustCompile(`(<(?:resource|group|clone|bundle) [^>]*?) (?:removed="\w+"( blocked="\w+") )?maintenance="\w+"`)
 	}},
 }

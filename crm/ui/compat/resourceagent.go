@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/crm/policy/action"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/policy/values"
+	"github.com/quorate/quorate/crm/transition"
 )
 
 // agentOperations are the commands that run an agent on this node, with its operation.
@@ -173,8 +174,9 @@ func (o *resourceOptions) digests(c *cluster, v *model.Cluster, r *model.Resourc
 	if r.Kind != cib.Primitive {
 		return coded(exitUnimplemented, "Error performing operation: %s", exitText(exitUnimplemented))
 	}
-	if ms, err := parseInterval(o.options["CRM_meta_interval"]); err != nil || ms != 0 {
-		return coded(exitUnimplemented, "CRM_meta_interval: only the digests of a start are shown, not those of recurring operations")
+	interval, err := strconv.ParseInt(cmp.Or(o.options["CRM_meta_interval"], "0"), 10, 64)
+	if err != nil || interval < 0 {
+		return coded(exitUsage, "CRM_meta_interval is a number of milliseconds, not %.40q", o.options["CRM_meta_interval"])
 	}
 	var history []cib.HistoryOp
 	for _, n := range c.doc.Status.Nodes {
@@ -184,18 +186,27 @@ func (o *resourceOptions) digests(c *cluster, v *model.Cluster, r *model.Resourc
 			}
 		}
 	}
-	d := action.Digests(v, r, v.NodeByName(o.node), history, o.options)
+	task := "start"
+	if at := slices.IndexFunc(history, func(e cib.HistoryOp) bool { return strings.HasSuffix(e.ID, "_last_0") }); at >= 0 {
+		task = history[at].Operation
+	}
+	parameters := maps.Clone(o.options)
+	maps.DeleteFunc(parameters, func(name, _ string) bool { return strings.HasPrefix(name, "CRM_meta_") })
+	d := action.Digests(v, r, v.NodeByName(o.node), history, parameters)
+	if interval > 0 { // the digest of all parameters of a recurring operation covers its timeout
+		timeout := cmp.Or(o.options["CRM_meta_timeout"], action.OpMeta(v, r, task, interval).Meta["timeout"])
+		all := &d[0]
+		all.Params = append(slices.Clone(all.Params), transition.Attr{Name: "CRM_meta_timeout", Value: timeout})
+		byName := func(a, b transition.Attr) int { return strings.Compare(a.Name, b.Name) }
+		all.Hash = transition.Digest(slices.SortedFunc(slices.Values(all.Params), byName))
+	}
 	if o.xml == nil {
 		for _, x := range d {
 			o.printf("%s (%s parameters)\n", x.Hash, x.Text)
 		}
 		return nil
 	}
-	task := "start"
-	if at := slices.IndexFunc(history, func(e cib.HistoryOp) bool { return strings.HasSuffix(e.ID, "_last_0") }); at >= 0 {
-		task = history[at].Operation
-	}
-	o.xml.Open("digests", "resource", o.id, "node", o.node, "task", task, "interval", "0ms")
+	o.xml.Open("digests", "resource", o.id, "node", o.node, "task", task, "interval", fmt.Sprint(interval, "ms"))
 	for _, x := range d {
 		o.xml.Open("digest", "type", x.Type, "hash", x.Hash)
 		var list []string

@@ -213,7 +213,8 @@ func (o *resourceOptions) sayForgotten(c *cluster, v *model.Cluster, name string
 			o.printf("Dry run: skipping clean-up of all nodes due to CIB_file\n")
 			return
 		case name == "":
-			o.printf("Cleaned up all resources on %s\n", n.Name)
+			o.printf("Cleaned up all resources on %s\n", cmp.Or(o.node, "all nodes"))
+			return
 		default:
 			o.printf("Cleaned up %s on %s\n", name, n.Name)
 		}

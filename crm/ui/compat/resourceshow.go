@@ -83,7 +83,7 @@ func (o *resourceOptions) operations(c *cluster, v *model.Cluster, r *model.Reso
 		for j := range st.History {
 			h := &st.History[j]
 			x := historyResource(v, h.ID, n)
-			if r != nil && (x == nil || !isPart(x, r)) {
+			if r != nil && (x == nil || !isPart(x, r) && x.ConfigID != o.id) {
 				continue
 			}
 			ops := slices.Clone(h.Operations)

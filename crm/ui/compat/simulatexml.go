@@ -3,6 +3,7 @@ package compat
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -53,7 +54,9 @@ func (x *xmlReport) modifications(list []simulate.Modification) {
 		}
 	}
 	x.w.Open("modifications", a...)
-	for _, m := range list {
+	order := []simulate.ModificationKind{simulate.ModifyNode, simulate.ModifyTicket, simulate.ModifyOperation, simulate.ModifyAttribute}
+	bySchema := func(a, b simulate.Modification) int { return slices.Index(order, a.Kind) - slices.Index(order, b.Kind) }
+	for _, m := range slices.SortedStableFunc(slices.Values(list), bySchema) {
 		switch m.Kind {
 		case simulate.ModifyNode:
 			x.w.Empty("modify_node", "action", m.Action, "node", m.Name)
@@ -62,14 +65,10 @@ func (x *xmlReport) modifications(list []simulate.Modification) {
 		case simulate.ModifyOperation:
 			x.w.Empty("inject_spec", "spec", m.Name)
 		case simulate.ModifyAttribute:
-			x.injected(m.Set.Name, m.Set.Value, m.Set.NodeID)
+			x.w.Empty("inject_attr", "name", m.Set.Name, "value", m.Set.Value, "node_path", "/node_state", "cib_node", m.Set.NodeID)
 		}
 	}
 	x.w.Close("modifications")
-}
-
-func (x *xmlReport) injected(name, value, node string) {
-	x.w.Empty("inject_attr", "name", name, "value", value, "node_path", "/node_state", "cib_node", node)
 }
 
 func (x *xmlReport) scores(c *model.Cluster, scores, utilization bool) {
@@ -179,8 +178,7 @@ func (x *xmlReport) transition(events []simulate.Event) {
 	x.w.Open("transition")
 	for i := range events {
 		switch e := &events[i]; {
-		case e.Set != nil:
-			x.injected(e.Set.Name, e.Set.Value, e.Set.NodeID)
+		case e.Set != nil: // the schema has no place for an attribute here
 		case e.Row != nil:
 			for _, place := range e.Row {
 				x.w.Empty("rsc_action", "resource", e.Shown, "op", e.Action.Task, "node", place.Node)
