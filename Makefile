@@ -17,7 +17,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
-.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-migrate test-manual test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-migrate test-manual test-twin test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -63,6 +63,12 @@ test-manual: build ## follows the tour and the guides on machines of namespaces:
 test-migrate: build ## real Pacemaker 2.1 and 3.0 moved to Quorate and back, with a fault at each step: needs root (SHORT=1: one round trip)
 	@python3 -B .ci/migrate/test_judge.py
 	@.ci/migrate/run $(if $(SHORT),--short) $(CASES)
+
+# Without ROOT, Pacemaker is that of this machine's Debian, unpacked beside it.
+TWIN ?= $(if $(SHORT),--tries 2 control replication)
+
+test-twin: build ## the same scenarios on Pacemaker and on Quorate, compared: needs root (SHORT=1: the short form; TWIN=1-200: generated ones)
+	@$(if $(ROOT),.ci/in-root $(ROOT),.ci/with-pacemaker) bin/quorate-lab twin $(TWIN)
 
 # Released versions: each stays upgradable for good. Add the commit, and run .ci/release-state COMMIT.
 RELEASES = e06aad3 f22d065

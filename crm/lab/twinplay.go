@@ -34,7 +34,9 @@ type player struct {
 	down map[*machine]bool
 	// waiting has the names of the machines that the fence device has switched on, and that wait for the step "boot".
 	waiting sync.Map
-	read    int // how much of the agents' log belongs to earlier steps
+	// waited is the time that the player has slept. Limits go by it and not by the clock, so they grow on a busy computer.
+	waited time.Duration
+	read   int // how much of the agents' log belongs to earlier steps
 }
 
 // play makes a cluster of a stack in an empty folder and records a scenario on it.
@@ -185,13 +187,18 @@ func (p *player) up() []*machine {
 	return slices.DeleteFunc(slices.Clone(p.nodes), func(m *machine) bool { return !m.on() || p.down[m] })
 }
 
-// shell runs a script on the first machine that is up, with the tools of the stack.
+// shell runs a script on the first machine that is up.
 func (p *player) shell(script string) (string, error) {
 	up := p.up()
 	if len(up) == 0 {
 		return "", errors.New("no machine is up")
 	}
-	h, err := up[0].powered()
+	return p.shellOn(up[0], script)
+}
+
+// shellOn runs a script with the tools of the stack.
+func (p *player) shellOn(m *machine, script string) (string, error) {
+	h, err := m.powered()
 	if err != nil {
 		return "", err
 	}
@@ -252,11 +259,11 @@ func (p *player) shutDown(ctx context.Context, m *machine) error {
 		return err
 	}
 	p.down[m] = true
-	for began := time.Now(); syscall.Kill(pid, 0) == nil; {
-		if time.Since(began) > restLimit {
+	for began := p.waited; syscall.Kill(pid, 0) == nil; {
+		if p.waited-began > restLimit {
 			return fmt.Errorf("%w: %s does not stop", errRestless, m.name)
 		}
-		if err := sleep(ctx, lookEvery); err != nil {
+		if err := p.pause(ctx); err != nil {
 			return err
 		}
 	}

@@ -30,7 +30,7 @@ var errRestless = errors.New("no rest")
 // monitors that run then, and the status.
 func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 	why := errors.New("agents are called again and again")
-	for began := time.Now(); time.Since(began) < restLimit; {
+	for began := p.waited; p.waited-began < restLimit; {
 		log, err := p.agentLog(0)
 		if err != nil {
 			return err
@@ -49,12 +49,16 @@ func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 		if status, why = p.idle(); why != nil {
 			continue
 		}
+		// A monitor may have been cancelled before the cluster became idle.
+		if why = p.awaitMonitors(ctx, monitors); why != nil {
+			continue
+		}
 		since, err := p.agentLog(len(log))
 		if err != nil {
 			return err
 		}
 		if _, calls := twin.Ticks(since); calls == 0 {
-			outcome.Monitors, outcome.Status = monitors, status.Facts
+			outcome.Monitors, outcome.Status, outcome.Quorate = monitors, status.Facts, status.Quorate
 			return nil
 		}
 		why = errors.New("agents are called although the cluster says that it is idle")
@@ -65,8 +69,8 @@ func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 // watch follows the agents' log from a place on, and returns errRestless as soon as it has a call. Otherwise it returns
 // the recurring monitors once each has run twice, so that none is missed on a computer that stalls.
 func (p *player) watch(ctx context.Context, from int, quiet time.Duration) ([]string, error) {
-	for began := time.Now(); ; {
-		if err := sleep(ctx, lookEvery); err != nil {
+	for began := p.waited; ; {
+		if err := p.pause(ctx); err != nil {
 			return nil, err
 		}
 		log, err := p.agentLog(from)
@@ -75,13 +79,33 @@ func (p *player) watch(ctx context.Context, from int, quiet time.Duration) ([]st
 		}
 		ticks, calls := twin.Ticks(log)
 		unfinished := slices.Contains(slices.Collect(maps.Values(ticks)), 1)
-		switch took := time.Since(began); {
+		switch took := p.waited - began; {
 		case calls > 0 || unfinished && took > 3*quiet:
 			return nil, errRestless
 		case took > quiet && !unfinished:
 			return slices.Sorted(maps.Keys(ticks)), nil
 		}
 	}
+}
+
+// awaitMonitors waits until each of the monitors has run once more.
+func (p *player) awaitMonitors(ctx context.Context, monitors []string) error {
+	before, err := p.agentLog(0)
+	for began := p.waited; err == nil; err = p.pause(ctx) {
+		log, err := p.agentLog(len(before))
+		if err != nil {
+			return err
+		}
+		ticks, _ := twin.Ticks(log)
+		missing := slices.IndexFunc(monitors, func(monitor string) bool { return ticks[monitor] == 0 })
+		if missing < 0 {
+			return nil
+		}
+		if p.waited-began > 3*quietTime {
+			return fmt.Errorf("%s has ended", monitors[missing])
+		}
+	}
+	return err
 }
 
 // agentLog returns the whole lines of the agents' log from a place on.
@@ -123,19 +147,24 @@ func (p *player) idle() (*twin.Status, error) {
 			return nil, fmt.Errorf("%s is %s", m.name, got)
 		}
 	}
-	out, err = p.shell("crmadmin --timeout 5000 --status " + status.Leader)
+	leader := p.node(status.Leader)
+	if leader == nil {
+		return nil, fmt.Errorf("the leader is %q", status.Leader)
+	}
+	out, err = p.shellOn(leader, "timeout 10 crmadmin --timeout 5000 --status "+status.Leader)
 	if err == nil && !strings.Contains(out, "S_IDLE") {
 		err = errors.New(strings.TrimSpace(out))
 	}
 	return status, err
 }
 
-// sleep waits for a while, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
+// pause waits until the next look is due, or ctx ends.
+func (p *player) pause(ctx context.Context) error {
+	p.waited += lookEvery
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-time.After(d):
+	case <-time.After(lookEvery):
 		return nil
 	}
 }

@@ -24,6 +24,18 @@ func byChance(step Step, o *Outcome, c *Call) bool {
 	return false
 }
 
+// withoutRepeatedAnnouncements leaves the last of equal notifications in a row. Pacemaker sends one again if a
+// transition happens to be aborted between it and its operation.
+func withoutRepeatedAnnouncements(calls []*Call) []*Call {
+	var kept []*Call
+	for i, c := range calls {
+		if i+1 == len(calls) || calls[i+1].Operation != c.Operation || !strings.HasPrefix(c.Operation, "notify-pre-") {
+			kept = append(kept, c)
+		}
+	}
+	return kept
+}
+
 var instanceNumber = regexp.MustCompile(`:\d+`)
 
 // withoutChance returns the value of a variable without what follows from the order in which nodes have joined: the order

@@ -34,8 +34,8 @@ type Difference struct {
 	// Subject is the variable, or the resource on a node.
 	Subject      string
 	Theirs, Ours string
-	// Call is Quorate's call, for differences in environment and tools.
-	Call *Call
+	// Call is Quorate's call and TheirCall Pacemaker's, for differences in environment and tools.
+	Call, TheirCall *Call
 	// Intended is the name of the difference in docs/fidelity.md; it is empty if the difference is unexplained.
 	Intended string
 }
@@ -219,6 +219,9 @@ func (p *stepPair) compareCalls() []match {
 		return strings.Join(words, " ")
 	}
 	theirs, ours := p.sequences(p.theirs), p.sequences(p.ours)
+	for subject, calls := range theirs {
+		theirs[subject] = withoutRepeatedAnnouncements(calls)
+	}
 	var matches []match
 	unequal := map[string]bool{}
 	for _, subject := range keysOfBoth(theirs, ours) {
@@ -265,14 +268,15 @@ func (p *stepPair) compareCall(m match) {
 		return absent
 	}
 	for _, name := range keysOfBoth(m.theirs.Environment, m.ours.Environment) {
-		p.note(Difference{Kind: KindEnvironment, Subject: name, Call: m.ours, Theirs: value(m.theirs, name), Ours: value(m.ours, name)})
+		p.note(Difference{Kind: KindEnvironment, Subject: name, Call: m.ours, TheirCall: m.theirs,
+			Theirs: value(m.theirs, name), Ours: value(m.ours, name)})
 	}
 	theirs, ours := strings.Split("\n"+m.theirs.Tools, "\n$ "), strings.Split("\n"+m.ours.Tools, "\n$ ")
 	if len(theirs) != len(ours) {
 		theirs, ours = []string{m.theirs.Tools}, []string{m.ours.Tools}
 	}
 	for i := range theirs {
-		p.note(Difference{Kind: KindTools, Call: m.ours, Theirs: theirs[i], Ours: ours[i]})
+		p.note(Difference{Kind: KindTools, Call: m.ours, TheirCall: m.theirs, Theirs: theirs[i], Ours: ours[i]})
 	}
 }
 

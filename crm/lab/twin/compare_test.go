@@ -36,6 +36,7 @@ func run() Recording {
 		Calls: []Call{call(0, "n1", fenceAgentName, "reboot"), call(1, "n2", "db", "start"), call(2, "n2", "app", "start"),
 			call(3, "n3", "mail", "start")},
 		Services: []string{"app started n2", "db started n2"}, Monitors: []string{"n2 db monitor-1000"}, Status: []string{"node n1 offline"},
+		Quorate: true,
 	}, {}}
 }
 

@@ -28,6 +28,10 @@ var intended = []struct {
 	{"an attribute that no node has", reworded(KindTools, `does not exist\nexit 78`, `does not exist\nexit 105`)},
 	{"cleanup probes what a probe found", cleanupProbes},
 	{"the monitor after on-fail=demote", monitorAfterDemote},
+	{"lists of a transition that continues", sameInstancesNow},
+	{"without quorum", withoutQuorum},
+	{"a stop has the attributes of its start", stopAsStarted},
+	{"a restart stays on its node", restartInPlace},
 	{"a fence device stays started", deviceStaysStarted},
 }
 
@@ -92,6 +96,28 @@ func cleanupProbes(p *stepPair, d Difference) bool {
 func monitorAfterDemote(p *stepPair, d Difference) bool {
 	return d.Kind == KindMonitors && d.Theirs == "" && strings.Contains(p.scenario.Text, "on-fail=demote") &&
 		slices.ContainsFunc(p.ours.Calls, func(c Call) bool { return c.Result == "9" && d.Ours == c.Node+" "+c.Resource+" "+c.Operation })
+}
+
+// withoutQuorum matches the last known status, and what follows from a stop that Pacemaker does not make.
+func withoutQuorum(p *stepPair, d Difference) bool {
+	if p.ours.Quorate || p.theirs.Quorate || len(p.ours.Services) > 0 || len(p.ours.Status) == 0 {
+		return false
+	}
+	return d.Kind == KindStatus ||
+		len(p.theirs.Services) > 0 && slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors}, d.Kind)
+}
+
+// stopAsStarted matches the attributes that an instance had before it became one too many.
+func stopAsStarted(p *stepPair, d Difference) bool {
+	return variables(metaPrefix+"clone", metaPrefix+"clone_max", metaPrefix+"clone_node_max", metaPrefix+"globally_unique")(p, d) &&
+		d.Call.Operation == "stop" && d.Theirs == absent
+}
+
+func restartInPlace(p *stepPair, d Difference) bool {
+	calls := slices.DeleteFunc(slices.Clone(p.ours.Calls), func(c Call) bool { return c.routine() })
+	inPlace := len(calls) == 2 && calls[0].Operation == "stop" && calls[1].Operation == "start" && calls[0].Node == calls[1].Node
+	return strings.Contains(p.ours.Step, "--restart") && inPlace && p.ours.Output == "exit 0\n" &&
+		slices.Contains([]Kind{KindOutput, KindPlacement, KindCalls, KindMonitors, KindStatus}, d.Kind)
 }
 
 // deviceStaysStarted matches the fence device in and after a maintenance with a refresh.

@@ -21,7 +21,8 @@ type Outcome struct {
 	// Services are those that are active by the agents' own files, with node and role.
 	Services []string `json:"services,omitempty"`
 	// Status is what crm_mon says at rest, one fact a line.
-	Status []string `json:"status,omitempty"`
+	Status  []string `json:"status,omitempty"`
+	Quorate bool     `json:"quorate"`
 	// Restless says why the cluster did not come to rest. No step follows then.
 	Restless string `json:"restless,omitempty"`
 }

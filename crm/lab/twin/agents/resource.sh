@@ -81,7 +81,6 @@ ask_much() {
     tool crm_attribute --type crm_config --name "$service-primary" -s replication -v "$node"
     tool crm_attribute --type crm_config --name "$service-primary" -s replication --query
     tool attrd_updater -n "$service-position" -U 17 -p
-    tool attrd_updater -n "$service-position" -Q -N "$node"
     tool attrd_updater -n "$service-missing" -Q
     tool crm_resource -r "$OCF_RESOURCE_INSTANCE" -g service
     tool crm_resource -r "$OCF_RESOURCE_INSTANCE" --meta -g notify

@@ -1,0 +1,50 @@
+package twin
+
+import (
+	"slices"
+	"strings"
+)
+
+// stages are the operations of a clone in the order that they have in a transition.
+var stages = []string{"demote", "stop", "start", "promote"}
+
+// instancesNow is what an agent works out from the lists of a call, as Pacemaker's manual tells it to: the nodes that the
+// operation is about, and those on which instances are active and promoted at that moment. The lists themselves describe
+// the beginning of the transition, and all that it does. It returns "" for a call that has no lists.
+func instancesNow(c *Call) string {
+	operation := c.Operation[strings.LastIndexByte(c.Operation, '-')+1:]
+	done := slices.Index(stages, operation)
+	if done < 0 {
+		return ""
+	}
+	if strings.HasPrefix(c.Operation, "notify-post-") {
+		done++
+	}
+	list := func(name string) []string {
+		return slices.Sorted(strings.FieldsSeq(c.Environment[metaPrefix+"notify_"+name+"_uname"]))
+	}
+	after := func(before []string, ends, begins string) string {
+		if slices.Index(stages, ends) < done {
+			before = without(before, list(ends))
+		}
+		if slices.Index(stages, begins) < done {
+			before = append(before, list(begins)...)
+		}
+		return strings.Join(slices.Compact(slices.Sorted(slices.Values(before))), " ")
+	}
+	return strings.Join(list(operation), " ") + "; " + after(list("active"), "stop", "start") + "; " + after(list("promoted"), "demote", "promote")
+}
+
+// sameInstancesNow matches lists that differ but mean the same, after an operation whose agent has changed an attribute
+// or that has failed: Pacemaker begins a new transition then.
+func sameInstancesNow(p *stepPair, d Difference) bool {
+	name, isList := strings.CutPrefix(d.Subject, metaPrefix+"notify_")
+	if d.Kind != KindEnvironment || !isList || !strings.HasSuffix(name, "_uname") && !strings.HasSuffix(name, "_resource") ||
+		d.Theirs == absent || d.Ours == absent || name == "all_uname" || name == "available_uname" {
+		return false
+	}
+	aborted := slices.ContainsFunc(p.theirs.Calls, func(c Call) bool {
+		return c.Begin < d.TheirCall.Begin && (c.Tools != "" || c.fences() || c.Result != "0" && !c.routine() && c.Operation != "probe")
+	})
+	return aborted && instancesNow(d.Call) != "" && instancesNow(d.Call) == instancesNow(d.TheirCall)
+}
