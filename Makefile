@@ -64,11 +64,11 @@ test-migrate: build ## real Pacemaker 2.1 and 3.0 moved to Quorate and back, wit
 	@python3 -B .ci/migrate/test_judge.py
 	@.ci/migrate/run $(if $(SHORT),--short) $(CASES)
 
-# Without ROOT, Pacemaker is that of this machine's Debian, unpacked beside it.
-TWIN ?= $(if $(SHORT),--tries 2 control replication)
+# Pacemaker is that of this machine's Debian, unpacked beside it, or with PEER_ROOT=DIR that of a root such as .ci/debian-root makes.
+TWIN ?= $(if $(SHORT),control short)
 
 test-twin: build ## the same scenarios on Pacemaker and on Quorate, compared: needs root (SHORT=1: the short form; TWIN=1-200: generated ones)
-	@$(if $(ROOT),.ci/in-root $(ROOT),.ci/with-pacemaker) bin/quorate-lab twin $(TWIN)
+	@$(if $(PEER_ROOT),.ci/in-root $(PEER_ROOT),.ci/with-pacemaker) bin/quorate-lab twin $(TWIN)
 
 # Released versions: each stays upgradable for good. Add the commit, and run .ci/release-state COMMIT.
 RELEASES = e06aad3 f22d065

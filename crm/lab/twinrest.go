@@ -19,8 +19,8 @@ const (
 	restLimit = 90 * time.Second
 	// quietTime is how long no agent must have been called, routine monitors aside. It exceeds their intervals.
 	quietTime = 1500 * time.Millisecond
-	// noQuorumTime is how long a cluster without quorum is watched, as it has no leader that could say that it is idle.
-	noQuorumTime = 6 * time.Second
+	// noQuorumTime is how long a cluster is watched that has lost its quorum, as it has no leader that could say that it is idle.
+	noQuorumTime = 8 * time.Second
 	lookEvery    = 200 * time.Millisecond
 )
 
@@ -30,13 +30,14 @@ var errRestless = errors.New("no rest")
 // monitors that run then, and the status.
 func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 	why := errors.New("agents are called again and again")
+	quorumLost := false // the tools have said so
 	for began := p.waited; p.waited-began < restLimit; {
 		log, err := p.agentLog(0)
 		if err != nil {
 			return err
 		}
 		quiet := quietTime
-		if !p.expectsQuorum() {
+		if quorumLost {
 			quiet = noQuorumTime
 		}
 		monitors, err := p.watch(ctx, len(log), quiet)
@@ -47,6 +48,10 @@ func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 		}
 		var status *twin.Status
 		if status, why = p.idle(); why != nil {
+			continue
+		}
+		if !status.Quorate && !quorumLost {
+			quorumLost = true
 			continue
 		}
 		// A monitor may have been cancelled before the cluster became idle.

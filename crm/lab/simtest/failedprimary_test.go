@@ -10,14 +10,14 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 )
 
-// failPrimary fails the monitor of the promoted instance once, and with demoteToo its demote. It returns when an instance
-// is promoted again.
-func failPrimary(w *world, demoteToo bool) (failed string, j *journal) {
+// failPrimary breaks the promoted instance, and with demoteFails its next demote too. It returns when an instance is
+// promoted again.
+func failPrimary(w *world, demoteFails bool) (failed string, j *journal) {
 	failed = w.ledger.holders(promotedRow)[0]
-	due := map[string]bool{"monitor": true, "demote": demoteToo}
+	w.machineByName(failed).services["cp"].broken = true
 	j = w.watch(func(s *seen, _ *time.Duration, rc *agents.ExitCode) {
-		if s.req.Resource == "cp" && s.node == failed && due[s.what()] {
-			due[s.what()], *rc = false, agents.RCGeneric
+		if s.req.Resource == "cp" && s.what() == "demote" && demoteFails {
+			demoteFails, *rc = false, agents.RCGeneric
 		}
 	})
 	w.reach(time.Minute, "an instance is promoted again", func() bool { return len(j.of("post-promote", "cp", "")) > 0 })

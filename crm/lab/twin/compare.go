@@ -113,7 +113,7 @@ func Compare(s *Scenario, theirs []Recording, ours Recording) Result {
 
 // parts reports whether the clusters are in different states after the difference, so that later steps mean nothing.
 func parts(d Difference) bool {
-	return d.Kind == KindRest || d.Kind == KindFenced || d.Kind == KindPlacement
+	return d.Kind == KindRest || d.Kind == KindFenced || d.Kind == KindPlacement || d.Kind == KindStatus && d.Intended == renamedName
 }
 
 // stepPair is one step on both stacks.

@@ -29,7 +29,9 @@ var intended = []struct {
 	{"cleanup probes what a probe found", cleanupProbes},
 	{"the monitor after on-fail=demote", monitorAfterDemote},
 	{"lists of a transition that continues", sameInstancesNow},
+	{"notifications after a fencing", onlyStopAfterFencing},
 	{"without quorum", withoutQuorum},
+	{renamedName, renamed},
 	{"a stop has the attributes of its start", stopAsStarted},
 	{"a restart stays on its node", restartInPlace},
 	{"a fence device stays started", deviceStaysStarted},
@@ -98,6 +100,12 @@ func monitorAfterDemote(p *stepPair, d Difference) bool {
 		slices.ContainsFunc(p.ours.Calls, func(c Call) bool { return c.Result == "9" && d.Ours == c.Node+" "+c.Resource+" "+c.Operation })
 }
 
+// onlyStopAfterFencing matches the two notifications between the demote and the stop of an instance on a fenced node.
+func onlyStopAfterFencing(p *stepPair, d Difference) bool {
+	return d.Kind == KindCalls && len(fenced(p.ours)) > 0 &&
+		strings.Replace(d.Theirs, "notify-post-demote notify-pre-stop notify-post-stop", "notify-post-stop", 1) == d.Ours
+}
+
 // withoutQuorum matches the last known status, and what follows from a stop that Pacemaker does not make.
 func withoutQuorum(p *stepPair, d Difference) bool {
 	if p.ours.Quorate || p.theirs.Quorate || len(p.ours.Services) > 0 || len(p.ours.Status) == 0 {
@@ -105,6 +113,17 @@ func withoutQuorum(p *stepPair, d Difference) bool {
 	}
 	return d.Kind == KindStatus ||
 		len(p.theirs.Services) > 0 && slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors}, d.Kind)
+}
+
+const renamedName = "a renamed resource"
+
+// renamed matches a step in which Pacemaker has found a service under its new name and then stopped it under its old one,
+// while Quorate has stopped and started it without a failure.
+func renamed(p *stepPair, d Difference) bool {
+	found := func(c Call) bool { return c.Operation == "probe" && c.Result == "0" }
+	failed := func(c Call) bool { return c.Result != "0" && c.Operation != "probe" && !c.routine() }
+	return strings.Contains(p.ours.Step, "| cibadmin -R") && slices.Contains([]Kind{KindCalls, KindStatus, KindPlacement, KindMonitors}, d.Kind) &&
+		slices.ContainsFunc(p.theirs.Calls, found) && !slices.ContainsFunc(p.ours.Calls, found) && !slices.ContainsFunc(p.ours.Calls, failed)
 }
 
 // stopAsStarted matches the attributes that an instance had before it became one too many.

@@ -170,16 +170,26 @@ func (o *cibadminOptions) run(f *frame) error {
 	switch {
 	case errors.As(err, &exists):
 		fmt.Fprint(f.io.Out, failedCreation(exists.object, "File exists"))
-	case o.what == "create" && exitCode(err) == exitNoPermission && readsNothing():
+	case o.what == "create" && exitCode(err) == exitNoPermission && hasNoRole():
 		fmt.Fprint(f.io.Out, failedCreation(given, "Permission denied"))
 	}
 	return err
 }
 
-// readsNothing reports whether the ACLs hide the whole document from the user.
-func readsNothing() bool {
-	_, _, err := currentCIB()
-	return exitCode(err) == exitNoPermission
+// hasNoRole reports whether ACLs apply to the user and give no permission at all.
+func hasNoRole() bool {
+	data, err := unrestrictedCIB()
+	if err != nil {
+		return false
+	}
+	list, enforced, _ := permissions(data) // nothing is enforced after an error
+	return enforced && len(list) == 0
+}
+
+// unrestrictedCIB returns the document as the caller may read it, whoever CIB_user names.
+func unrestrictedCIB() ([]byte, error) {
+	defer withVariable(userVariable, "")()
+	return liveCIB()
 }
 
 // xml reads the XML that was given.
@@ -257,9 +267,7 @@ func (o *cibadminOptions) query(f *frame, path *xmltree.XPath) error {
 
 // queryAccess shows the document, as the caller may read it, with the access of another user.
 func (o *cibadminOptions) queryAccess(f *frame) error {
-	restore := withVariable(userVariable, "")
-	data, err := liveCIB()
-	restore()
+	data, err := unrestrictedCIB()
 	if err != nil {
 		return err
 	}

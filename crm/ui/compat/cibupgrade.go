@@ -17,6 +17,7 @@ func (o *cibadminOptions) upgrade(root *xmltree.Element) error {
 	if !o.force {
 		return needsForce(exitUnsafe)
 	}
+	beforeThree := olderSchema(attrOf(root, "validate-with"), "pacemaker-3.0")
 	before, _, err := cibxml.Read([]byte(root.String()))
 	if err != nil {
 		return err
@@ -25,7 +26,7 @@ func (o *cibadminOptions) upgrade(root *xmltree.Element) error {
 	if err := graft(root, before, after); err != nil {
 		return err
 	}
-	if olderSchema(attrOf(root, "validate-with"), "pacemaker-3.0") {
+	if beforeThree {
 		for _, op := range elementsNamed(root, "op") {
 			moveOperationOptions(op)
 		}
