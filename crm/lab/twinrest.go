@@ -29,7 +29,7 @@ var errRestless = errors.New("no rest")
 // awaitRest waits until agents are not called any more and the stack's own tools say that all is done. It notes the
 // monitors that run then, and the status.
 func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
-	why := errors.New("agents are called again and again")
+	var why error
 	quorumLost := false // the tools have said so
 	for began := p.waited; p.waited-began < restLimit; {
 		log, err := p.agentLog(0)
@@ -42,6 +42,7 @@ func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 		}
 		monitors, err := p.watch(ctx, len(log), quiet)
 		if errors.Is(err, errRestless) {
+			why = errors.New("agents are called again and again")
 			continue
 		} else if err != nil {
 			return err
@@ -51,7 +52,7 @@ func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 			continue
 		}
 		if !status.Quorate && !quorumLost {
-			quorumLost = true
+			quorumLost, why = true, errors.New("the quorum has just been lost")
 			continue
 		}
 		// A monitor may have been cancelled before the cluster became idle.
