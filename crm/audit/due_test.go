@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/crm/base/memcap"
 )
 
 type timed struct {
@@ -106,6 +108,9 @@ func TestVerify_AnotherRecordThanTheHead(t *testing.T) {
 
 // What is too long leaves a short record with its digest, and what cannot be written at all is counted.
 func TestQueue_NothingIsLostInSilence(t *testing.T) {
+	if memcap.Rerun(t, 512) {
+		return
+	}
 	var total uint64
 	q := &Queue{Log: logOf(t), Dropping: func(n uint64) { total = n }}
 	many := map[string]any{}

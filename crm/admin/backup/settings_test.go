@@ -14,6 +14,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/quorate/quorate/crm/base/memcap"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 )
@@ -94,6 +95,9 @@ func TestAuditLog(t *testing.T) {
 
 // A file that says it is too large is refused before any of it is read.
 func TestRead_TooLarge(t *testing.T) {
+	if memcap.Rerun(t, 1024) {
+		return
+	}
 	id := identity(t)
 	var file bytes.Buffer
 	sealed, err := age.Encrypt(&file, id.Recipient())

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/base/memcap"
 )
 
 // Whatever one user holds, others and administrators get in.
@@ -50,6 +51,9 @@ func TestUsage(t *testing.T) {
 
 // A connection too many is told why, and the next one is served once another was closed.
 func TestLimitedListener(t *testing.T) {
+	if memcap.Rerun(t, 512) {
+		return
+	}
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := net.Listen("unix", path)
 	if err != nil {

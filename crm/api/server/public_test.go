@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/base/memcap"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -272,6 +273,9 @@ func TestReader_UnknownAgent(t *testing.T) {
 }
 
 func TestStreams_OneTooMany(t *testing.T) {
+	if memcap.Rerun(t, 512) {
+		return
+	}
 	f := newFixture(t)
 	f.grant(cib.ACLRight{Verb: "monitor"}, cib.ACLRight{Verb: "client:name"})
 	for range maxStreams {

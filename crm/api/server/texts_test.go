@@ -7,11 +7,15 @@ import (
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/base/memcap"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
 func TestTexts_Limits(t *testing.T) {
+	if memcap.Rerun(t, 1024) {
+		return
+	}
 	f := newFixture(t)
 	for name, row := range map[string]struct {
 		path string

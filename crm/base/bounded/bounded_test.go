@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/crm/base/memcap"
 )
 
 func TestReadAll(t *testing.T) {
@@ -22,6 +24,9 @@ func TestReadAll(t *testing.T) {
 
 // Devices without an end and files with holes are refused in little memory. Not parallel: what others allocate would count.
 func TestReadFile(t *testing.T) {
+	if memcap.Rerun(t, 256) {
+		return
+	}
 	const most = 512 << 20
 	small, huge := filepath.Join(t.TempDir(), "small"), filepath.Join(t.TempDir(), "huge")
 	if err := errors.Join(os.WriteFile(small, []byte("text"), 0o600), os.WriteFile(huge, nil, 0o600), os.Truncate(huge, most+1)); err != nil {

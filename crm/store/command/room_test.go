@@ -4,12 +4,17 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/crm/base/memcap"
 )
 
 // Below Level2 removed members count for the limit; from then on only those that are there, and the oldest removed ones are
 // forgotten.
 func TestApply_Room(t *testing.T) {
 	t.Parallel()
+	if memcap.Rerun(t, 512) {
+		return
+	}
 	fill := func(level uint32, members, removed int) *State {
 		s := New()
 		s.ClusterID, s.Feature = "x", level
