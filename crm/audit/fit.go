@@ -14,10 +14,16 @@ func Fit(data map[string]any) map[string]any {
 	if err != nil || len(whole) <= MaxRecord-envelope {
 		return data
 	}
+	return Shorten(data, MaxRecord-envelope)
+}
+
+// Shorten cuts data as Fit does, until they have at most so many bytes as JSON. They may have been read from a record.
+func Shorten(data map[string]any, size int) map[string]any {
+	whole, _ := canonical(data) // it fails for no type that a record has
 	for most := 4 << 10; ; most /= 4 {
 		short, _ := cut(data, most).(map[string]any)
 		short["shortened"], short["shortened_sha256"] = len(whole), lineHash(whole)
-		if line, _ := appendValue(nil, short, 0); len(line) <= MaxRecord-envelope {
+		if line, _ := canonical(short); len(line) <= size {
 			return short
 		}
 		if most == 0 {

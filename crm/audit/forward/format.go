@@ -53,21 +53,28 @@ func wazuh(r *audit.Record) []byte {
 // gelf writes a record for Graylog, GELF 1.1.
 func gelf(r *audit.Record) []byte {
 	e := audit.EventOf(r.Event)
-	out := map[string]any{"version": "1.1", "host": r.Node, "short_message": message(r), "timestamp": json.Number(fmt.Sprintf("%.6f", float64(r.Time.UnixMicro())/1e6)),
+	out := map[string]any{"version": "1.1", "host": r.Node, "short_message": gelfText(message(r)), "timestamp": json.Number(fmt.Sprintf("%.6f", float64(r.Time.UnixMicro())/1e6)),
 		"level": int(e.Severity), "_event": r.Event, "_event_id": e.ID, "_seq": r.Seq, "_hash": lineHash(r.Line)}
 	for name, v := range r.Data {
 		field := "_" + name
 		if slices.Contains(gelfReserved, name) {
 			field = "_record_" + name
 		}
-		switch v := v.(type) {
-		case string, json.Number:
-			out[field] = v
-		default:
-			out[field] = r.Text(name)
+		if number, ok := v.(json.Number); ok {
+			out[field] = number
+		} else {
+			out[field] = gelfText(r.Text(name))
 		}
 	}
 	return encode(out)
+}
+
+// gelfText cuts a text for which Graylog's index would refuse the whole message.
+func gelfText(text string) string {
+	if len(text) <= maxGELFField {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxGELFField], "") + "..."
 }
 
 // ecs writes a record by the Elastic Common Schema.

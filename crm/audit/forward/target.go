@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,9 +24,9 @@ import (
 // Forms says how targets are written.
 const Forms = `journald                                     the journal of this machine
 auditd                                       the audit system of this machine's kernel
-syslog://HOST[:514]                          RFC 5424 over UDP
-syslog+tcp://HOST[:601]                      over TCP
-syslog+tls://HOST[:6514][?ca=FILE&cert=FILE&key=FILE]    over TLS
+syslog://HOST[:514][?size=BYTES]             RFC 5424 over UDP; a longer record is shortened, by default to 8096 bytes
+syslog+tcp://HOST[:601][?size=BYTES]         over TCP
+syslog+tls://HOST[:6514][?size=BYTES&ca=FILE&cert=FILE&key=FILE]    over TLS
 gelf://HOST[:12201]                          Graylog over UDP
 gelf+tcp://HOST[:12201]                      over TCP
 otlp://HOST[:4318][/PATH][?token=FILE]       OpenTelemetry over HTTP; PATH is /v1/logs if not said otherwise
@@ -35,8 +36,10 @@ ecs:FILE, gelf:FILE, json:FILE, wazuh:FILE   lines of JSON, added to a file; "-"
 const (
 	dialTime  = 10 * time.Second
 	writeTime = 10 * time.Second
-	// maxDatagram bounds what goes over UDP: RFC 5424 wants 2 KiB of all receivers, and most take this.
+	// maxDatagram bounds a chunk of GELF.
 	maxDatagram = 8 << 10
+	// maxUDP is the largest datagram that IPv4 carries.
+	maxUDP = 65507
 	// journalSocket is where journald listens.
 	journalSocket = "/run/systemd/journal/socket"
 )
@@ -63,7 +66,7 @@ func Parse(text string) (*Target, error) {
 		return nil, fmt.Errorf("%q is no target: %s; they are\n%s", text, why, Forms)
 	}
 	if text == "journald" {
-		t.network, t.address, t.format, t.frame = "unixgram", journalSocket, journal, whole
+		t.network, t.address, t.format, t.frame = "unixgram", journalSocket, shortData(journal, largeSize), whole
 		return t, nil
 	}
 	if text == "auditd" {
@@ -76,7 +79,8 @@ func Parse(text string) (*Target, error) {
 	}
 	if !strings.HasPrefix(rest, "//") {
 		t.network, t.address, t.frame = "file", rest, lines
-		t.format = map[string]func(*audit.Record) []byte{"ecs": ecs, "gelf": gelf, "wazuh": wazuh, "json": func(r *audit.Record) []byte { return r.Line }}[scheme]
+		t.format = map[string]func(*audit.Record) []byte{"ecs": ecs, "gelf": gelf, "wazuh": shortLine(wazuh, largeSize),
+			"json": func(r *audit.Record) []byte { return r.Line }}[scheme]
 		if t.format == nil {
 			return bad("files are of the form ecs, gelf, json or wazuh")
 		}
@@ -89,7 +93,7 @@ func Parse(text string) (*Target, error) {
 	port := ""
 	switch u.Scheme {
 	case "syslog":
-		t.network, t.format, t.frame, port = "udp", syslog, datagram, "514"
+		t.network, t.format, t.frame, port = "udp", syslog, whole, "514"
 	case "syslog+tcp":
 		t.network, t.format, t.frame, port = "tcp", syslog, counted, "601"
 	case "syslog+tls":
@@ -99,7 +103,7 @@ func Parse(text string) (*Target, error) {
 	case "gelf+tcp":
 		t.network, t.format, t.frame, port = "tcp", gelf, terminated, "12201"
 	case "otlp", "otlp+tls":
-		t.network, t.format, port = "http", otlp, "4318"
+		t.network, t.format, port = "http", shortData(otlp, largeSize), "4318"
 	default:
 		return bad("its form is not known")
 	}
@@ -109,6 +113,14 @@ func Parse(text string) (*Target, error) {
 	t.address = net.JoinHostPort(u.Hostname(), port)
 	secured := strings.HasSuffix(u.Scheme, "+tls")
 	q := u.Query()
+	if strings.HasPrefix(u.Scheme, "syslog") {
+		size, err := strconv.Atoi(cmp.Or(q.Get("size"), strconv.Itoa(syslogSize)))
+		if err != nil || size < minSyslogSize || t.network == "udp" && size > maxUDP {
+			return bad(fmt.Sprintf("size is a number of bytes, at least %d, and over UDP at most %d", minSyslogSize, maxUDP))
+		}
+		t.format = shortLine(syslog, size-syslogHeader)
+		q.Del("size")
+	}
 	for name := range q {
 		if (!secured || !slices.Contains([]string{"ca", "cert", "key"}, name)) && (t.network != "http" || name != "token") {
 			return bad(name + " means nothing there")
@@ -147,9 +159,6 @@ func terminated(m []byte) [][]byte { return [][]byte{append(m, 0)} }
 
 // counted frames by octet counting, RFC 6587 3.4.1.
 func counted(m []byte) [][]byte { return [][]byte{append(fmt.Appendf(nil, "%d ", len(m)), m...)} }
-
-// datagram cuts what no receiver would take.
-func datagram(m []byte) [][]byte { return [][]byte{m[:min(len(m), maxDatagram)]} }
 
 // chunks splits a message of GELF into datagrams. At most 128 belong together, which is more than a record has.
 func chunks(m []byte) [][]byte {
