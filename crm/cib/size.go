@@ -3,6 +3,7 @@ package cib
 import (
 	"cmp"
 	"fmt"
+	"regexp/syntax"
 	"strconv"
 	"strings"
 
@@ -25,6 +26,12 @@ const (
 	// MaxSiblings bounds the squares of the sizes of all clones, groups and bundles, with which the time of a decision
 	// grows. A member of a group costs as much as two instances of a clone, and a replica as much as five.
 	MaxSiblings = 25_000_000
+	// MaxPlacements bounds the instances times the nodes, remote and guest nodes included: each pair has a score.
+	MaxPlacements = 25_000_000
+	// MaxColocationSteps bounds the work of following colocations, and MaxColocationPaths the paths that a decision
+	// follows from one of them.
+	MaxColocationSteps = 200_000_000
+	MaxColocationPaths = 1 << 16
 
 	// MaxCloneInstances and MaxReplicas are the most that a decision makes of one clone and of one bundle.
 	MaxCloneInstances = 2000
@@ -48,7 +55,10 @@ type meter struct {
 	c       *Configuration
 	problem *Problem
 
-	instances, settings, relations, siblings int
+	instances, settings, relations, siblings, placements, steps int
+
+	nodes  int              // of all kinds
+	shapes map[string]shape // of groups, clones and bundles, by id
 
 	what, id  string               // the object that is being counted
 	pos       Pos                  // and its place
@@ -56,6 +66,12 @@ type meter struct {
 	opDefault int                  // and of those of operations
 	templates map[string]*Resource // by id
 	members   map[string]int       // how many resources a tag or template stands for
+}
+
+// shape says of how many parts a resource consists.
+type shape struct {
+	members   int // of the group that it is, or that each of its instances is
+	instances int // of a clone or bundle
 }
 
 // add adds to one of the counts, and reports whether counting goes on.
@@ -90,7 +106,7 @@ func (m *meter) configuration() {
 		m.sets(c.Nodes[i].Attributes, 1)
 		m.sets(c.Nodes[i].Utilization, 1)
 	}
-	m.templates, m.members = map[string]*Resource{}, map[string]int{}
+	m.templates, m.members, m.shapes = map[string]*Resource{}, map[string]int{}, map[string]shape{}
 	for _, r := range c.Resources {
 		if r != nil && r.Kind == Template {
 			m.templates[r.ID] = r
@@ -99,12 +115,43 @@ func (m *meter) configuration() {
 	for i := range c.Tags {
 		m.members[c.Tags[i].ID] = len(c.Tags[i].Refs)
 	}
+	m.nodes = len(c.Nodes)
+	for _, r := range c.Resources {
+		m.nodes += m.nodesOf(r, 0)
+	}
 	for _, r := range c.Resources {
 		m.resource(r, 1, m.defaults, 0)
 	}
+	m.what, m.id, m.pos = "cluster", "resources and nodes", Pos{}
+	m.add(&m.placements, m.instances, m.nodes, MaxPlacements, "pairs of an instance and a node")
 	for i := range c.Constraints {
 		m.constraint(&c.Constraints[i])
 	}
+	m.colocations()
+}
+
+// nodesOf counts the remote and guest nodes that a resource and its members make.
+func (m *meter) nodesOf(r *Resource, depth int) (n int) {
+	switch {
+	case r == nil || depth > maxNesting:
+		return 0
+	case r.Kind == Bundle:
+		return min(len(r.Members), 1) * replicas(r.Bundle)
+	case r.Kind != Template && (makesNode(r) || makesNode(m.templates[r.Template])):
+		return 1
+	}
+	for _, member := range r.Members {
+		n += m.nodesOf(member, depth+1)
+	}
+	return n
+}
+
+func makesNode(r *Resource) bool {
+	if r == nil {
+		return false
+	}
+	_, guest := lookup(r.Meta, "remote-node")
+	return guest || r.Provider == "pacemaker" && r.Type == "remote"
 }
 
 // sets counts sets that are there so many times, and returns the size of one copy.
@@ -171,13 +218,16 @@ func (m *meter) resource(r *Resource, times, inherited, depth int) {
 	switch r.Kind {
 	case Group:
 		square(2 * len(r.Members))
+		m.shapes[r.ID] = shape{members: len(r.Members)}
 	case Clone:
 		n := m.cloneInstances(r)
 		square(n)
+		m.shapes[r.ID] = shape{instances: n}
 		times *= n
 	case Bundle:
 		const parts = 3 // the address, the container and the connection of a replica
 		square(5 * replicas(r.Bundle))
+		m.shapes[r.ID] = shape{instances: replicas(r.Bundle)}
 		times *= replicas(r.Bundle)
 		m.add(&m.instances, parts, times, MaxInstances, "instances of resources")
 		if b := r.Bundle; b != nil {
@@ -187,7 +237,20 @@ func (m *meter) resource(r *Resource, times, inherited, depth int) {
 	}
 	for _, member := range r.Members {
 		m.resource(member, times, inherited, depth+1)
+		if r.Kind == Clone && member != nil && member.Kind == Group {
+			m.clonedGroup(r, member)
+		}
 	}
+}
+
+// clonedGroup counts the instances of a group beyond one for each node. For every member, each of them is compared with
+// the others, which takes as long as eight pairs of a clone of a primitive.
+func (m *meter) clonedGroup(clone, group *Resource) {
+	instances := m.shapes[clone.ID].instances
+	m.shapes[clone.ID] = shape{members: len(group.Members), instances: instances}
+	more := max(instances-m.nodes, 0)
+	m.what, m.id, m.pos = clone.Kind.String(), clone.ID, clone.Pos
+	m.add(&m.siblings, 8*more*more, len(group.Members), MaxSiblings, "pairs within clones, groups and bundles")
 }
 
 // own counts what is written in a resource, and returns the size of what its members inherit.
@@ -232,7 +295,7 @@ func (m *meter) cloneInstances(r *Resource) int {
 		}
 	}
 	if _, always := lookup(r.Meta, "clone-max"); !always {
-		most = max(most, len(m.c.Nodes))
+		most = max(most, m.nodes)
 	}
 	return min(max(most, 1), MaxCloneInstances)
 }
@@ -263,7 +326,7 @@ func (m *meter) constraint(k *Constraint) {
 	each := 1 + m.rules(k.Rules) + m.rules(k.Lifetime)
 	switch {
 	case k.Pattern != "":
-		m.addRelations(each+len(k.Pattern)/settingBytes, max(len(m.c.Resources), 1))
+		m.addRelations(each+patternSize(k.Pattern), max(len(m.c.Resources), 1))
 	case len(k.Sets) == 0:
 		m.addRelations(each*count(cmp.Or(k.Resource, k.First)), count(cmp.Or(k.With, k.Then)))
 	}
@@ -279,10 +342,27 @@ func (m *meter) constraint(k *Constraint) {
 			m.addRelations(n, previous)
 		}
 		// Each keeps away from each other one, or waits for it.
-		apart := k.Kind == Colocation && strings.HasPrefix(strings.TrimSpace(cmp.Or(s.Score, k.Score)), "-")
-		if apart || strings.EqualFold(cmp.Or(s.Kind, k.OrderKind), "Serialize") {
+		if keepsApart(k, s) || strings.EqualFold(cmp.Or(s.Kind, k.OrderKind), "Serialize") {
 			m.addRelations(n, n/2)
 		}
 		previous = n
 	}
+}
+
+// patternSize is the cost of matching a pattern against one name, with its repetitions written out.
+func patternSize(pattern string) int {
+	const instructionsPerPair = 16
+	size := len(pattern) / settingBytes
+	if !strings.Contains(pattern, "{") {
+		return size
+	}
+	re, err := syntax.Parse(strings.TrimPrefix(pattern, "!"), syntax.POSIX)
+	if err != nil {
+		return size // no decision uses it
+	}
+	program, err := syntax.Compile(re.Simplify())
+	if err != nil {
+		return size
+	}
+	return size + len(program.Inst)/instructionsPerPair
 }

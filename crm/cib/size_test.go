@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/crm/base/memcap"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/cib/cibtoml"
@@ -52,6 +53,9 @@ func allocated(f func()) uint64 {
 
 // Small documents that stand for huge ones are refused, in little memory.
 func TestCheckSize(t *testing.T) {
+	if memcap.Rerun(t, 512) {
+		return
+	}
 	pairs := times(2000, `<nvpair id="v#" name="n#" value="1"/>`)
 	many := times(1100, `<primitive id="q#"`+agent+`/>`)
 	tag := `<tags><tag id="all">` + times(1100, `<obj_ref id="q#"/>`) + `</tag></tags>`
@@ -83,6 +87,22 @@ func TestCheckSize(t *testing.T) {
 		{"locations of a tag", many, `<constraints>` + times(500, `<rsc_location id="l#" rsc="all" node="a" score="1"/>`) + `</constraints>` + tag, "pairs"},
 		{"patterns", many, `<constraints>` + times(500, `<rsc_location id="l#" rsc-pattern="." node="a" score="1"/>`) + `</constraints>`, "pairs"},
 		{"a set that keeps apart", many, `<constraints><rsc_colocation id="k" score="-1"><resource_set id="s">` + refs + `</resource_set></rsc_colocation></constraints>`, "pairs"},
+		{"a pattern with repetitions", many, `<constraints>` + times(9, `<rsc_location id="l#" rsc-pattern="(q{1,30}){1,30}#" node="a" score="1"/>`) + `</constraints>`, "pairs"},
+		{"a pattern with a few", many, `<constraints>` + times(9, `<rsc_location id="l#" rsc-pattern="^q[0-9]{1,3}#" node="a" score="1"/>`) + `</constraints>`, ""},
+		{"many remote nodes", times(5001, `<primitive id="r#" class="ocf" provider="pacemaker" type="remote"/>`), "", "an instance and a node"},
+		{"remote nodes by a template", `<template id="t" class="ocf" provider="pacemaker" type="remote"/>` + times(5001, `<primitive id="r#" template="t"/>`), "", "an instance and a node"},
+		{"many guest nodes", times(5001, `<primitive id="r#"`+agent+`><meta_attributes id="m#"><nvpair id="n#" name="remote-node" value="g#"/></meta_attributes></primitive>`), "", "an instance and a node"},
+		{"many replicas that are nodes", times(150, `<bundle id="b#"><podman image="i" replicas="20"/><primitive id="q#"`+agent+`/></bundle>`), "", "an instance and a node"},
+		{"1,000 remote nodes with 5,000 resources", times(1000, `<primitive id="r#" class="ocf" provider="pacemaker" type="remote"/>`) + times(5000, `<primitive id="q#"`+agent+`/>`), "", ""},
+		{"clones on many remote nodes", times(2000, `<primitive id="r#" class="ocf" provider="pacemaker" type="remote"/>`) + times(7, `<clone id="c#"><primitive id="q#"`+agent+`/></clone>`), "", "pairs within"},
+		{"many instances of a group", clone("c", "1000", `<group id="g">`+times(10, `<primitive id="q#"`+agent+`/>`)+`</group>`), "", "pairs within"},
+		{"colocations that fan out and in", `<primitive id="q0"` + agent + `/>` + many, `<constraints>` + times(1100, strings.Repeat(`<rsc_colocation id="k#" rsc="q#" with-rsc="q@" score="1"/>`, 3)) + `</constraints>`, "steps along"},
+		{"a set of 200 that keeps apart", many, `<constraints><rsc_colocation id="k" score="-1"><resource_set id="s">` + times(200, `<resource_ref id="q#"/>`) + `</resource_set></rsc_colocation></constraints>`, "steps along"},
+		{"a set of 32 that keeps apart", many, `<constraints><rsc_colocation id="k" score="-1"><resource_set id="s">` + times(32, `<resource_ref id="q#"/>`) + `</resource_set></rsc_colocation></constraints>`, ""},
+		{"a set that stays together", many, `<constraints><rsc_colocation id="k" score="1"><resource_set id="s">` + refs + `</resource_set></rsc_colocation></constraints>`, ""},
+		{"a tag with one resource", many, `<constraints><rsc_colocation id="k" rsc="all" with-rsc="p" score="1"/></constraints>` + tag, ""},
+		{"colocations of a large group", `<group id="g">` + many + `</group>`, `<constraints>` + times(200, `<rsc_colocation id="k#" rsc="p" with-rsc="g" score="1"/>`) + `</constraints>`, "steps along"},
+		{"colocations of large clones", times(2, clone("c#", "2000", `<primitive id="q#"`+agent+`/>`)), `<constraints>` + times(4000, `<rsc_colocation id="k#" rsc="c1" with-rsc="c2" score="1"/>`) + `</constraints>`, "steps along"},
 		{"a set in order", many, `<constraints><rsc_order id="k"><resource_set id="s">` + refs + `</resource_set></rsc_order></constraints>`, ""},
 	} {
 		doc := sized(t, row.resources, row.rest)
@@ -112,6 +132,9 @@ func TestResolve_SharedRules(t *testing.T) {
 
 // Each form refuses a text past its limits, in memory that is a small multiple of the text.
 func TestLimits_Texts(t *testing.T) {
+	if memcap.Rerun(t, 1024) {
+		return
+	}
 	crm := func(text string) error {
 		_, errs := cibcrm.Parse(text)
 		if len(errs) == 0 {

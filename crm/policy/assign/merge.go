@@ -18,7 +18,7 @@ type mergeOptions struct {
 
 // maxMergeSteps bounds the sources that one merge follows. A cluster made by hand needs some dozens; where
 // colocations fan out and in again in many layers, the number of paths would grow without limit.
-const maxMergeSteps = 1 << 16
+const maxMergeSteps = cib.MaxColocationPaths
 
 // spent marks an entry that a positive-only merge would have made negative. No sum of scores has this value.
 const spent = model.MinInfinity - 1
