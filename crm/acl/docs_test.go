@@ -72,9 +72,17 @@ func TestManual(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(practices, -1) {
+	testName := regexp.MustCompile("`(Test\\w+)`")
+	for _, name := range testName.FindAllStringSubmatch(practices, -1) {
 		if !strings.Contains(tests.String(), "func "+name[1]+"(t *testing.T)") {
 			t.Errorf("security.md or limits.md names the test %s, which does not exist", name[1])
+		}
+	}
+	_, limits, _ := strings.Cut(practices, "\n# Limits\n")
+	for _, name := range testName.FindAllStringSubmatch(limits, -1) {
+		_, body, _ := strings.Cut(tests.String(), "func "+name[1]+"(")
+		if body, _, _ = strings.Cut(body, "\n}\n"); !strings.Contains(body, "memcap.Rerun(") {
+			t.Errorf("limits.md names the test %s, which does not run under a memory cap", name[1])
 		}
 	}
 }

@@ -98,6 +98,20 @@ func maskedActions(list []command.Pending, private cib.Private) []command.Pendin
 	return list
 }
 
+// withoutPasswords masks the words of a reason that hold a password. A reason is stored and shown to every reader.
+func withoutPasswords(reason string) string {
+	if !cib.HoldsPassword(reason) {
+		return reason
+	}
+	words := strings.Split(reason, " ")
+	for i, word := range words {
+		if cib.HoldsPassword(word) {
+			words[i] = cib.Hidden
+		}
+	}
+	return strings.Join(words, " ")
+}
+
 // maskDocument is mask for a document that is not that of the newest state.
 func (s *Server) maskDocument(ctx context.Context, doc *cib.Document) *cib.Document {
 	return s.mask(ctx, &command.State{Document: doc}).Document

@@ -246,3 +246,14 @@ func TestAccess_StricterRulesBelowLevel4(t *testing.T) {
 		}
 	}
 }
+
+func TestMask_Reason(t *testing.T) {
+	f := newFixture(t)
+	order := api.ResourceOrder{Resource: "web", Order: "stop", Reason: "set password=hunter2 for  https://joe:hunter2@db today"}
+	if w := f.ask(acl.Identity{}, "POST", api.PathResourceDo, order); w.Code != 200 {
+		t.Fatal(w.Code, w.Body)
+	}
+	if got := f.state.Changes[len(f.state.Changes)-1].Message; !strings.HasSuffix(got, "set ****** for  ****** today") {
+		t.Errorf("the reason is stored as %q", got)
+	}
+}

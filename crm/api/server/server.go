@@ -590,6 +590,9 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 		return 0, err
 	}
 	e.Who = &id // whatever the client says of itself
+	if e.Config != nil {
+		e.Config.Message = withoutPasswords(e.Config.Message)
+	}
 	if err := s.unhide(ctx, id, e.Config); err != nil {
 		return 0, err
 	}
@@ -613,6 +616,12 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 	}
 	if err == nil {
 		err = fitsUpgrade(st, e)
+	}
+	if err == nil {
+		err = checkStatusSize(st, e)
+	}
+	if err == nil && e.Config != nil {
+		err = checkLinkCount(st, e.Config.Changes)
 	}
 	if err == nil && st.Feature >= command.Level2 {
 		err = s.keepsHolder(st, e)
