@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/policy/explain"
 )
 
@@ -40,7 +41,11 @@ func (a *Answer) Lines(scores bool) (lines []string) {
 			add("  %-12s %10s  = %s", n.Node, explain.Number(n.Score), cmp.Or(strings.Join(parts, "; "), "(none)"))
 		}
 	}
-	return slices.Concat(lines, a.Failures, a.Waiting)
+	lines = slices.Concat(lines, a.Failures, a.Waiting)
+	for i := range lines {
+		lines[i] = plain.Line(lines[i])
+	}
+	return lines
 }
 
 // Explanation is the answer as the API gives it.

@@ -1,6 +1,7 @@
 package plain
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -19,6 +20,25 @@ func TestEscape(t *testing.T) {
 		}
 		if got := Line(row.in); got != row.line {
 			t.Errorf("Line(%q) = %q, want %q", row.in, got, row.line)
+		}
+	}
+}
+
+func TestSprintf(t *testing.T) {
+	const two = "a\n\x1bb"
+	const line, block = `a\u000a\u001bb`, "a\n" + `\u001bb`
+	for _, row := range []struct {
+		format string
+		args   []any
+		want   string
+	}{
+		{"%s\n", []any{two}, block + "\n"},
+		{"%s%s", []any{two, two}, block + block},
+		{"%s:\n%s\n  %v\n", []any{two, two, errors.New(two)}, line + ":\n" + block + "\n  " + line + "\n"},
+		{"%d%% %-*s|%5.1f %q %s", []any{1, 3, "x", 2.0, two, []string{two}}, `1% x  |  2.0 "a\n\x1bb" [` + line + "]"},
+	} {
+		if got := Sprintf(row.format, row.args...); got != row.want {
+			t.Errorf("Sprintf(%q) = %q, want %q", row.format, got, row.want)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/admin/ops"
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 )
@@ -266,7 +267,7 @@ func (o *ticketOptions) show(c *cluster) error {
 		o.printf("State XML:\n\n%s", root)
 	default:
 		for i := range tickets {
-			o.printf("%s\n", o.line(&tickets[i]))
+			o.printf("%s\n", plain.Line(o.line(&tickets[i])))
 		}
 	}
 	return nil

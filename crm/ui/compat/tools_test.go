@@ -315,3 +315,15 @@ func FuzzTree(f *testing.F) {
 		}
 	})
 }
+
+// A ticket's name, which whoever writes a constraint chooses, begins no line of the list.
+func TestTicket_NameStaysOnItsLine(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "cib.xml")
+	t.Setenv("CIB_file", file)
+	if err := os.WriteFile(file, []byte(strings.ReplaceAll(toolsDoc, `"tA"`, `"tA&#10;forged"`)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, out, errs := runTool(t, "crm_ticket -l"); !strings.HasPrefix(out, `tA\u000aforged`+"\tgranted") {
+		t.Errorf("crm_ticket -l: %q, %q", out, errs)
+	}
+}

@@ -393,7 +393,7 @@ func (s *Shell) refound(c *call, r *backup.Restorer, o *backupOptions, file stri
 				other, filepath.Base(o.planOptions.rest[0]), t.JoinOptions(other))
 		}
 	}
-	s.printf("Not in the backup:\n  %s\n", strings.Join(t.NotIn(b), "\n  "))
+	s.printf("Not in the backup:\n%s\n", "  "+strings.Join(t.NotIn(b), "\n  "))
 	defer s.sayData(o, b, file)
 	return explain(r.Secrets(c.ctx))
 }

@@ -64,6 +64,8 @@ func TestReport(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t).online()
 	c.must("-F", "configure", "primitive", "web", "ocf:test:Safe", "params", "password=hunter2", "token=abc", "port=80")
+	c.must("node", "attribute", "n1", "set", "api_token", "hunter2")
+	c.must("node", "status-attr", "n1", "set", "db_password", "hunter2")
 	name := filepath.Join(t.TempDir(), "r")
 	c.must("report", "-f", "2h", name)
 	f, err := os.Open(name + ".tar.gz")

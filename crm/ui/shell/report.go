@@ -122,7 +122,7 @@ func (s *Shell) reportFiles(c *call) ([]reportFile, error) {
 		run  func(*Shell, *call) error
 		args []string
 	}
-	list := []command{{"status", (*Shell).cmdStatus, []string{"full"}}, {"verify", (*Shell).cmdVerify, nil}, {"events", (*Shell).cmdHistoryNode, nil}}
+	list := []command{{"status", (*Shell).maskedStatus, []string{"full"}}, {"verify", (*Shell).cmdVerify, nil}, {"events", (*Shell).cmdHistoryNode, nil}}
 	if snap.State != nil {
 		list = append(list, command{"health", (*Shell).cmdHealth, nil}, command{"revisions", (*Shell).cmdRevisions, []string{"200"}},
 			command{"fencing", (*Shell).cmdFencingHistory, nil}, command{"decisions", (*Shell).cmdDecisions, []string{"500"}})
@@ -136,6 +136,16 @@ func (s *Shell) reportFiles(c *call) ([]reportFile, error) {
 		files = append(files, reportFile{"log", []byte("no log: " + err.Error() + "\n")})
 	}
 	return files, nil
+}
+
+// maskedStatus is "crm status" without the passwords among the attributes of nodes and tickets.
+func (s *Shell) maskedStatus(c *call) error {
+	r, err := readStatusRequest(c)
+	if err != nil {
+		return err
+	}
+	r.masked = true
+	return s.showStatus(c.ctx, r)
 }
 
 // captured runs a command and returns what it prints, its error included.

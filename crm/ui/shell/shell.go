@@ -260,16 +260,17 @@ func (s *Shell) printError(err error) (named bool) {
 }
 
 func (s *Shell) warn(format string, args ...any) {
-	_, _ = fmt.Fprintf(plain.Writer{To: s.err}, "WARNING: "+format+"\n", args...)
+	_, _ = io.WriteString(s.err, plain.Sprintf("WARNING: "+format+"\n", args...))
 }
 
 func (s *Shell) info(format string, args ...any) {
 	s.printf("INFO: "+format+"\n", args...)
 }
 
-// printf prints for people. Whatever users have written among it cannot act on the terminal.
+// printf prints for people. Whatever users have written among it cannot act on the terminal, nor begin a line.
+// An argument with several lines needs a line of the format to itself.
 func (s *Shell) printf(format string, args ...any) {
-	_, _ = fmt.Fprintf(plain.Writer{To: s.out}, format, args...)
+	_, _ = io.WriteString(s.out, plain.Sprintf(format, args...))
 }
 
 // exact is where values and documents go that programs read: they get them as they are.

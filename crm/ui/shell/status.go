@@ -74,6 +74,7 @@ type statusRequest struct {
 	top           bool // nodes with what runs there, as crm top
 	width         int  // of the terminal, for crm top; 0 = not known
 	fencings      bool // all of the fencing history
+	masked        bool // without passwords, also for who may see them
 }
 
 // details reports whether more is shown than the overview of a state has.
@@ -203,6 +204,9 @@ func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
 	s.err = errs
 	if err != nil {
 		return err
+	}
+	if r.masked {
+		v.Document = cib.WithoutSecrets(v.Document, nil)
 	}
 	doc, leader, local, snap := v.Document, v.Leader, v.Local, &editor.Snapshot{Doc: v.Document, State: v.State}
 	if snap.State != nil {

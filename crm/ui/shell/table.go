@@ -264,7 +264,7 @@ func (s *Shell) printLevelHelp(l *level) {
 func (s *Shell) printHelp(l *level, c *row) {
 	s.printf("%s\n\nUsage: crm %s\n", c.help, strings.TrimSpace(strings.TrimSpace(l.name+" "+c.name)+" "+c.usage()))
 	if c.example != "" {
-		s.printf("Example: %s\n", strings.ReplaceAll(s.typed(l, c.example), "\n", "\n         "))
+		s.printf("%s\n", "Example: "+strings.ReplaceAll(s.typed(l, c.example), "\n", "\n         "))
 	}
 	if len(c.aliases) > 0 {
 		s.printf("Also: %s\n", strings.Join(c.aliases, ", "))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/verify"
 )
@@ -44,7 +45,7 @@ func (s *Shell) report(problems []cib.Problem) error {
 	for _, p := range problems {
 		p.Pos = cib.Pos{}
 		if p.Severity == cib.Error {
-			errs = append(errs, errors.New(p.String()))
+			errs = append(errs, errors.New(plain.Line(p.String())))
 		} else {
 			s.warn("%s", p.String())
 		}
