@@ -81,7 +81,7 @@ var Verbs = []VerbInfo{
 	{ClusterFeature, "raise the feature level", "", "admin"},
 	{ClusterRecover, "have the cluster continue without a majority", "", "admin"},
 	{ClusterInit, "make or join a cluster", "", ""},
-	{AgentRead, "read agents' metadata", "", "reader admin"},
+	{AgentRead, "read agents' metadata", "", "reader admin auditor"},
 	{AgentConfigure, "configure what an agent does", "agents, such as ocf:heartbeat:*, and template:ID, alert:PATH, backup:PROGRAM", "admin"},
 	{AgentRun, "run an agent by hand", "resources", "admin"},
 	{AuditRead, "read the audit log", "", "security auditor"},

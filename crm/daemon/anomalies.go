@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/audit/anomaly"
 	"github.com/quorate/quorate/crm/cib"
@@ -40,6 +41,14 @@ func newAnomalies(d *instance) *anomalies {
 func (a *anomalies) observe(r anomaly.Rule, subject string, times uint64) {
 	if alarm, fires := a.count(r, subject, times); fires {
 		a.raise(alarm)
+	}
+}
+
+// refused counts a denied request. Commands ask for the metadata of agents by themselves and go on without them, so
+// these requests are left out: allowed work would raise the alarm.
+func (a *anomalies) refused(what *acl.DeniedError) {
+	if what.Verb != acl.AgentRead {
+		a.observe(anomaly.Refusals, what.Identity.Name(), 1)
 	}
 }
 

@@ -7,7 +7,9 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/audit/anomaly"
 )
 
 // A service that fails again and again calls an alert agent that selects nothing.
@@ -26,4 +28,18 @@ func TestLive_Anomaly(t *testing.T) {
 <constraints/><alerts><alert id="a" path="` + dir + `/tell"/></alerts></configuration><status/></cib>`)}))
 	told := regexp.MustCompile(`anomaly-flapping-resource \S+ 5 failures of resource w `)
 	m.wait(d, func(*api.Local) bool { text, _ := os.ReadFile(filepath.Join(dir, "tell.out")); return told.Match(text) })
+}
+
+func TestAnomalies_RefusedMetadataDoNotCount(t *testing.T) {
+	t.Parallel()
+	for verb, want := range map[acl.Verb]bool{acl.AgentRead: false, acl.ConfigWrite: true} {
+		a := &anomalies{}
+		denied := &acl.DeniedError{Identity: acl.Identity{UID: 1000, User: "joe"}, Verb: verb}
+		for range 9 {
+			a.refused(denied)
+		}
+		if _, fires := a.count(anomaly.Refusals, denied.Identity.Name(), 1); fires != want {
+			t.Errorf("after nine refusals of %s one more raises the alarm: %v, want %v", verb, fires, want)
+		}
+	}
 }

@@ -28,7 +28,6 @@ import (
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/acl/accounts"
 	"github.com/quorate/quorate/crm/api/server"
-	"github.com/quorate/quorate/crm/audit/anomaly"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/node"
 )
@@ -316,7 +315,7 @@ func (p *process) denied(what *acl.DeniedError, endpoint string) {
 		object = what.Object[0]
 	}
 	if d := p.current(); d != nil {
-		d.anomalies.observe(anomaly.Refusals, id.Name(), 1)
+		d.anomalies.refused(what)
 		d.copies.Wake()
 	}
 	if p.refused.note("denied", id.String(), verb+" "+object+" "+endpoint, map[string]any{"uid": int64(id.UID), "gid": int64(id.GID), "pid": int64(id.PID),

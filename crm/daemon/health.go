@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"runtime"
 	"time"
 
@@ -72,7 +73,7 @@ func (d *instance) weaknesses(now time.Time) (list []string) {
 	if d.authority.Keyless(now) {
 		warn("%s votes, and no voter has given it the CA key: without one that has it, no node can join and no certificate is renewed; \"crm key rotate --ca\" makes another authority then, to which nodes that are off now have to join anew", d.name)
 	}
-	for _, err := range []error{d.checkKeys(), checkConfigFile(d.paths.ConfigFile()), server.CheckFolder(d.paths.Socket())} {
+	for _, err := range []error{d.checkKeys(), checkRunnerKeys(d.paths), checkConfigFile(d.paths.ConfigFile()), server.CheckFolder(d.paths.Socket())} {
 		if err != nil {
 			warn("%v", err)
 		}
@@ -92,6 +93,18 @@ func (d *instance) checkKeys() error {
 	for _, name := range []string{keyring.FileKey, keyring.FileCAKey, keyring.FileCAs, keyring.FileServer, keyring.FileClient} {
 		if err := d.keys.CheckFile(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkRunnerKeys reports a key of the runner, or their folder, that is open to others. While the folder is closed, a
+// node process without root cannot look into it, and neither can anybody else.
+func checkRunnerKeys(p Paths) error {
+	for _, name := range []string{"", "secrets.key", "audit.key"} {
+		path := filepath.Join(p.runnerDir(), name)
+		if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o077 != 0 {
+			return fmt.Errorf("%s: its mode is %04o, must be for its owner alone (chmod go= %s)", path, info.Mode().Perm(), path)
 		}
 	}
 	return nil

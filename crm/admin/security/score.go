@@ -59,7 +59,7 @@ var practices = []struct {
 	name, why, mend  string
 	check, unchecked func(f *Facts) []string
 }{
-	{"1 secure communication", "who reads the configuration, a backup or a report has these passwords", "crm secret adopt", openSecrets, silentMachines},
+	{"1 secure communication", "who reads an open password or key can use it", "crm secret adopt for passwords; for files, the command that is named above", openSecrets, silentMachines},
 	{"2 access control", "who works as root can do anything, and records say only that it was root", "crm configure acl_target USER operator", roles, nil},
 	{"3 updates", "a version that is behind lacks corrections, and holds the others back", "crm cluster upgrade status", versions, unknownVersions},
 	{"4 safe settings", "without them two nodes may write the same data", "crm configure primitive NAME stonith:AGENT ... ; crm configure property fencing-enabled=true", settings, nil},

@@ -116,7 +116,7 @@ func TestAccess_EachEndpoint(t *testing.T) {
 	allowed := map[string]string{
 		api.PathState: "monitor reader operator fencer admin security auditor", api.PathCIB: "monitor reader operator fencer admin security auditor", api.PathEvents: "monitor reader operator fencer admin security auditor",
 		api.PathLocal: "monitor reader operator fencer admin security auditor", api.PathFigures: "monitor reader operator fencer admin security auditor", api.PathToken: "security", api.PathAudits: "security auditor", api.PathStop: "admin", api.PathRecover: "admin",
-		api.PathInit: "", api.PathJoin: "", api.PathMetadata: "reader admin", api.PathAgents: "reader admin", api.PathRun: "admin", api.PathAlert: "admin", api.PathDump: "admin", api.PathSecrets: "admin", api.PathBuilds: "reader operator admin security auditor", api.PathDrill: "fencer admin",
+		api.PathInit: "", api.PathJoin: "", api.PathMetadata: "reader admin auditor", api.PathAgents: "reader admin auditor", api.PathRun: "admin", api.PathAlert: "admin", api.PathDump: "admin", api.PathSecrets: "admin", api.PathBuilds: "reader operator admin security auditor", api.PathDrill: "fencer admin",
 		api.PathRevision: "reader operator admin security auditor", api.PathDecision: "reader operator admin security auditor", api.PathInput: "reader operator admin security auditor",
 		api.PathAccess:   "monitor reader operator fencer admin security auditor nobody",
 		api.PathMachines: "reader operator admin security auditor",
@@ -148,7 +148,7 @@ func TestAccess_EachEndpoint(t *testing.T) {
 		api.PathResources: "monitor reader operator fencer admin security auditor", api.PathFailures: "monitor reader operator fencer admin security auditor", api.PathOperations: "monitor reader operator fencer admin security auditor",
 		api.PathClients: "monitor reader operator fencer admin security auditor", api.PathMessages: "", // see TestMessages
 		api.PathDecisions: "reader operator admin security auditor", api.PathDefinition: "reader operator admin security auditor", api.PathEvents2: "monitor reader operator fencer admin security auditor",
-		api.PathAccess2: "monitor reader operator fencer admin security auditor nobody", api.PathAgents2: "reader admin", api.PathMetadata2: "reader admin",
+		api.PathAccess2: "monitor reader operator fencer admin security auditor nobody", api.PathAgents2: "reader admin auditor", api.PathMetadata2: "reader admin auditor",
 		api.PathCertificates: "GET: admin security auditor; POST: security", api.PathRevoke: "security", api.PathAudit: "security auditor", api.PathTrace: "admin",
 		api.PathToken2: "security", api.PathRun2: "admin", api.PathAlert2: "admin", api.PathResourceDo: "operator admin", api.PathNodeOrder: "operator admin",
 		api.PathTicketOrder: "admin", api.PathResults: "monitor reader operator fencer admin security auditor",
