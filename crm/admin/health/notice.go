@@ -388,8 +388,12 @@ func (o *Outlook) work() (out []notice) {
 	if o.State != nil {
 		var doing []string
 		for _, p := range o.State.Pending {
-			if p.Task != "stonith" && p.Task != "notify" {
+			switch target := o.Cluster.NodeByName(p.Target); {
+			case p.Task == "notify":
+			case p.Task != "stonith":
 				doing = append(doing, fmt.Sprintf("%s %s on %s", p.Task, p.Resource, cmp.Or(p.RunsOn, p.Node)))
+			case target != nil && !target.Unclean: // an unclean node has a notice of its own
+				doing = append(doing, fmt.Sprintf("%s of %s by %s", p.FenceOp, p.Target, p.Node))
 			}
 		}
 		if len(doing) > 0 {

@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
-	"github.com/quorate/quorate/crm/store/command"
 )
 
 // service is what users reach: a primitive, of an anonymous clone any instance, or the promoted role of a clone.
@@ -104,8 +103,6 @@ func (o *Outlook) Homeless() (out []notice) {
 		return nil
 	}
 	busy := len(o.State.Pending) > 0 || slices.ContainsFunc(o.Cluster.Nodes, func(n *model.Node) bool { return n.Unclean })
-	// Operations under way and unclean nodes have notices of their own, but notifications have none.
-	reported := busy && (len(o.State.Pending) == 0 || slices.ContainsFunc(o.State.Pending, func(p command.Pending) bool { return p.Task != "notify" }))
 	failed := map[string]bool{}
 	for _, f := range o.Cluster.FailedOps {
 		if f.Resource != nil {
@@ -123,7 +120,7 @@ func (o *Outlook) Homeless() (out []notice) {
 		case failed[s.name]:
 		case !planned:
 			stuck, first = append(stuck, s.name), cmp.Or(first, s.id)
-		case !reported:
+		case !busy:
 			coming = append(coming, s.name)
 		}
 	}

@@ -84,14 +84,18 @@ func (o *Outlook) verdict(notices []notice) *api.Verdict {
 		n := &v.Notices[i]
 		n.Severity = cmp.Or(n.Severity, severityOfLevel[n.Level])
 	}
+	for _, s := range o.downServices() {
+		v.Down = append(v.Down, s.name)
+	}
+	// Whatever a service waits for, the cluster is not healthy meanwhile.
+	if len(v.Down) > 0 && !slices.ContainsFunc(v.Notices, func(n notice) bool { return n.Severity != api.Info }) {
+		v.Notices = append(v.Notices, notice{Level: levelWait, Severity: api.Recovering, What: admin.Some(v.Down) + " should run, and does not yet"})
+	}
 	slices.SortStableFunc(v.Notices, func(a, b notice) int {
 		return slices.Index(severities, a.Severity) - slices.Index(severities, b.Severity)
 	})
 	if len(v.Notices) > 0 && v.Notices[0].Severity != api.Info {
 		v.Health = v.Notices[0].Severity
-	}
-	for _, s := range o.downServices() {
-		v.Down = append(v.Down, s.name)
 	}
 	return v
 }

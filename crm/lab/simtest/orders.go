@@ -41,12 +41,14 @@ func (o *operator) targetRole(started bool) {
 	}, func(*process, node.Reply) { o.stopped = !started })
 }
 
-// failResource has a resource count as failed on a node, whether it runs there or not.
+// failResource has a resource count as failed on the node where it runs.
 func (w *world) failResource() {
-	f := command.Fail{Resource: exclusives[w.rng.IntN(len(exclusives))], Node: w.any().name}
-	if holders := w.ledger.holders(f.Resource); len(holders) > 0 && w.chance(70) {
-		f.Node = holders[0]
+	f := command.Fail{Resource: exclusives[w.rng.IntN(len(exclusives))]}
+	holders := w.ledger.holders(f.Resource)
+	if len(holders) == 0 {
+		return
 	}
+	f.Node = holders[0]
 	w.tell("operator: %s has failed on %s", f.Resource, f.Node)
 	w.operator.once("failure", &command.Entry{Kind: command.KindFail, Fail: &f})
 }

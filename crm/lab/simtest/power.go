@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -211,6 +212,11 @@ const bootTime = 20 * time.Second
 // early checks that nobody fences a machine for not being there yet after all have lost their power: it has nothing to lose but its boot.
 func (s *powerSwitch) early(m *machine, target string) {
 	w := s.w
+	if st := m.proc.n.State().Document.Status.Node(target); st != nil {
+		if _, ordered := cib.Value(st.Attributes, "terminate"); ordered {
+			return // the administrator has asked for it
+		}
+	}
 	if t := w.machineByName(target); w.blackAt != 0 && w.now < w.blackAt+bootTime && t != nil && t.lives == t.livesDark {
 		w.violate("I20", "%s fences %s, which lost its power together with all others %v ago and is booting", m.name, target, w.now-w.blackAt)
 	}
