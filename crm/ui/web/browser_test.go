@@ -75,7 +75,8 @@ func browse(t testing.TB, link string) context.Context {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	t.Cleanup(cancel)
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chrome), chromedp.Flag("disable-quic", true))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chrome), chromedp.Flag("disable-quic", true),
+		chromedp.WSURLReadTimeout(time.Minute))
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
 	}
@@ -86,7 +87,14 @@ func browse(t testing.TB, link string) context.Context {
 	if err := chromedp.Run(tab); err != nil { // the browser ends with the context of the first call
 		t.Fatal(err)
 	}
-	do(t, tab, chromedp.Navigate(link), chromedp.WaitVisible(`.svc`, chromedp.ByQuery))
+	// The first page of a browser is the slowest, and the login replaces it while it is looked at.
+	err = chromedp.Run(tab, chromedp.Navigate(link))
+	for painted := false; !painted; time.Sleep(50 * time.Millisecond) {
+		if tab.Err() != nil {
+			t.Fatalf("no service is on the page: %v", err)
+		}
+		err = chromedp.Run(tab, chromedp.Evaluate("!!document.querySelector('.svc')", &painted))
+	}
 	return tab
 }
 

@@ -69,7 +69,7 @@ function choices(q) {
 function effects({ plan, order }) {
   return h('div.effects', { 'data-key': 'effects' },
     plan.interrupts && h('p.callout.bad', { id: 'askstops' }, icon('warn'), h('span', `This interrupts ${plan.interrupts.length > 20 ? some(plan.interrupts) : plan.interrupts.join(', ')}.`)),
-    plan.warnings?.map(text => h('p.callout.warn', icon('warn'), h('span', `Afterwards: ${text}`))),
+    plan.warnings?.map(text => h('p.callout.warn', icon('warn'), h('span', `Warning: ${text}`))),
     plan.does.length > 0 && [h('h3', 'What will happen'), h('ul', { id: 'askdoes' }, plan.does.map(text => h('li', plain(text))))],
     plan.outages && [h('h3', 'Expected downtime'), h('ul', plan.outages.map(text => h('li', text)))],
     NOTES[order.do] && h('p.soft', NOTES[order.do]));
