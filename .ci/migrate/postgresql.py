@@ -31,7 +31,7 @@ def set_up(c: Cluster) -> None:
 
     as_postgres("n1", f"""initdb --no-sync -A trust {DATA}; {conninfo("n1")}; cd {DATA}
 printf '%s\\n' 'host all all samenet trust' 'host replication all samenet trust' >>pg_hba.conf
-printf '%s\\n' "listen_addresses = '*'" "unix_socket_directories = '/tmp'" "include '{DATA}.conf'" >>postgresql.conf
+printf '%s\\n' "listen_addresses = '*'" "wal_keep_size = 1GB" "unix_socket_directories = '/tmp'" "include '{DATA}.conf'" >>postgresql.conf
 pg_ctl -D . -l first.log -w start; psql -h /tmp -c 'create table t (i int)'""")
     for node in c.lab.names[1:]:
         as_postgres(node, f"""pg_basebackup -h n1 --no-sync --checkpoint=fast -D {DATA}; {conninfo(node)}; cd {DATA}; touch standby.signal

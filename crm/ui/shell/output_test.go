@@ -24,7 +24,8 @@ func TestOutputJSON(t *testing.T) {
 	// What a command needs behind its name; those that cannot answer here have their own tests, for the reason given.
 	args := map[string]string{"plan": file, "resource locate": "web", "history node": "n1", "history resource": "web", "cluster watchdog": "test", "cluster token": "list",
 		"ra test": "-", "cluster trace": "-", "access issue": "-", "history follow": "-", "audit verify": "-", "audit show": "-", "audit report": "-",
-		"backup create": "-", "backup verify": "-", "backup list": t.TempDir(), "key status": "-"}
+		"backup create": "-", "backup verify": "-", "backup list": t.TempDir(), "key status": "-",
+		"migrate inspect": "-", "migrate status": "-"}
 	var walk func(path string, l *level)
 	count := 0
 	walk = func(path string, l *level) {
