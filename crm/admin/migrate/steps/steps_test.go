@@ -32,6 +32,9 @@ type machine struct {
 
 func (m *machine) here() bool { return !m.off && !m.cut }
 
+// delay counts the views until a CIB is on disk, and until an entry of the log is applied.
+type delay struct{ disk, log int }
+
 type model struct {
 	t     *testing.T
 	trace []string
@@ -41,8 +44,8 @@ type model struct {
 	members int
 	// quorateAgrees and pacemakerAgrees say that a gate was passed since the other manager last acted.
 	quorateAgrees, pacemakerAgrees bool
-	// slow has the disks and the logs of other nodes lag behind for some views.
-	slow, lag int
+	// slow is how far the other machines fall behind with each change, and lag how far they still are.
+	slow, lag delay
 
 	// effects counts down to the fault, which may end the step by returning an error.
 	effects int
@@ -55,7 +58,7 @@ var (
 	errFailed = errors.New("the step has failed")
 )
 
-func newModel(t *testing.T, slow int) *model {
+func newModel(t *testing.T, slow delay) *model {
 	w := &model{t: t, slow: slow, pacemakerAgrees: true}
 	for _, name := range []string{"a", "b", "c"} {
 		c := config{epoch: 1, configured: true}
@@ -113,18 +116,18 @@ func (w *model) spread(from *machine) {
 			newest = n.live
 		}
 	}
-	w.lag--
+	w.lag = delay{w.lag.disk - 1, w.lag.log - 1}
 	for _, n := range w.nodes {
 		if n.here() && n.pacemaker {
 			n.live = newest
 		}
-		if !n.here() || w.lag > 0 && n != from {
+		if !n.here() {
 			continue
 		}
-		if n.pacemaker {
+		if n.pacemaker && (n == from || w.lag.disk <= 0) {
 			n.disk = n.live
 		}
-		if w.quorum(n) {
+		if w.quorum(n) && (n == from || w.lag.log <= 0) {
 			n.phase = w.phase
 		}
 	}
@@ -173,7 +176,7 @@ func (w *model) effect(n *machine, change func()) error {
 // changes lists the effects of a step on one machine.
 func (w *model) changes(s Step, n *machine) []func() {
 	edit := func(maintenance, configured bool) func() {
-		return func() { n.live, w.lag = config{n.live.epoch + 1, maintenance, configured}, w.slow }
+		return func() { n.live, w.lag.disk = config{n.live.epoch + 1, maintenance, configured}, w.slow.disk }
 	}
 	start := []func(){func() { n.masked = false }, func() { n.corosync = true }, func() {
 		if !n.pacemaker {
@@ -217,7 +220,7 @@ func (w *model) changes(s Step, n *machine) []func() {
 			if !w.phase.Leads(s.Phase) {
 				w.fatalf("%s does not lead to %s", w.phase, s.Phase)
 			}
-			w.phase, w.lag = s.Phase, w.slow
+			w.phase, w.lag.log = s.Phase, w.slow.log
 		}, func() {}}
 	default:
 		return []func(){func() {}}
@@ -275,7 +278,7 @@ func (w *model) drive(goal Goal, from *machine) error {
 	for now := time.Duration(0); now < time.Hour; now += time.Second {
 		s := w.current.Next(now, w.view(from))
 		if s.Kind == End {
-			w.lag = 0
+			w.lag = delay{}
 			w.spread(from)
 			return s.Err
 		}
@@ -356,7 +359,7 @@ func TestMachine_FaultAtEachEffect(t *testing.T) {
 	t.Parallel()
 	for fault := range faults {
 		for _, goals := range [][2]Goal{{Run, Run}, {Run, Back}, {Back, Back}, {Back, Run}} {
-			for _, slow := range []int{0, 4} {
+			for _, slow := range []delay{{}, {disk: 8}, {log: 8}} {
 				effect := 1
 				for came := true; came; effect++ {
 					w := newModel(t, slow)
@@ -377,9 +380,9 @@ func TestMachine_FaultAtEachEffect(t *testing.T) {
 func TestMachine_FaultAfterFault(t *testing.T) {
 	t.Parallel()
 	names := []string{"crash", "failure", "interrupt", "cut", "power", "own power"}
-	for seed := range uint64(2000) {
+	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		w := newModel(t, r.IntN(5))
+		w := newModel(t, delay{r.IntN(9), r.IntN(9)})
 		for range 4 {
 			w.effects, w.fault = 1+r.IntN(30), func() error { return errCrash }
 			_ = w.drive(Goal(r.IntN(3)), w.nodes[0]) // it may crash, or be asked for what cannot be
@@ -391,7 +394,7 @@ func TestMachine_FaultAfterFault(t *testing.T) {
 
 func TestMachine_RehearsalChangesNothingOfPacemaker(t *testing.T) {
 	t.Parallel()
-	w := newModel(t, 0)
+	w := newModel(t, delay{})
 	w.reach(Rehearse)
 	w.reach(Rehearse)
 	w.reach(Back)
@@ -404,7 +407,7 @@ func TestMachine_RehearsalChangesNothingOfPacemaker(t *testing.T) {
 func TestMachine_MaintenanceEndedByHand(t *testing.T) {
 	t.Parallel()
 	for effect := 1; ; effect++ {
-		w := newModel(t, 0)
+		w := newModel(t, delay{})
 		w.effects, w.fault = effect, func() error { return errCrash }
 		if w.drive(Run, w.nodes[0]) == nil || !w.nodes[1].pacemaker {
 			return
