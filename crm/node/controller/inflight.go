@@ -130,7 +130,6 @@ func (l *Leader) stillToDo(t *tail, former, arrived map[string]bool, wishes map[
 		}
 	}
 	t.kept = nil
-	failed := l.failedFamilies(t)
 	for name := range names {
 		family := l.family(name)
 		if !begun[family] || !open[family] {
@@ -144,20 +143,7 @@ func (l *Leader) stillToDo(t *tail, former, arrived map[string]bool, wishes map[
 			wishes[family] = &wish{running: map[uint64]int{}}
 			wishes[family].old = left[family]
 		}
-		wishes[family].other = wishes[family].other || failed[family]
 	}
-}
-
-// failedFamilies finds the families in which a demote of the transition has failed. Its further notifications would describe
-// roles that the instances do not have, so it does not stand even if the same operations are left to do.
-func (l *Leader) failedFamilies(t *tail) map[string]bool {
-	failed := map[string]bool{}
-	for a, state := range t.progress.All() {
-		if state == transition.Ended && a.Task == "demote" && a.Resource != nil {
-			failed[l.family(familyName(a.Resource.ID))] = true
-		}
-	}
-	return failed
 }
 
 // compare finds what the new graph wants for the families.
