@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
-// Unproved begins what is said of a folder that could not be compared.
-const Unproved = "Not compared with the cluster, so records may be missing at its end: "
+// unproved begins what is said of a folder that could not be compared.
+const unproved = "Not compared with the cluster, so records may be missing at its end: "
 
 // CrossCheck marks what the answers of a check of all logs lack together.
 func CrossCheck(st *command.State, list []audit.Answer) []audit.Answer {
@@ -55,8 +55,10 @@ func Vanished(st *command.State, list []audit.Answer) (texts []string) {
 	return texts
 }
 
-// Contradicted asks the keepers of this node's log whether it still continues their copies.
-func Contradicted(ctx context.Context, cl *client.Client) error {
+// contradicted asks the keepers of this node's log whether it still continues their copies.
+func contradicted(ctx context.Context, cl *client.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, localTime)
+	defer cancel()
 	l, err := cl.Local(ctx)
 	if err != nil {
 		return nil
@@ -70,12 +72,14 @@ func Contradicted(ctx context.Context, cl *client.Client) error {
 	return nil
 }
 
-// CompareFolder holds a folder that is whole in itself against the log and the copies that the cluster has of the same node, and says what came of it.
+// compareFolder holds a folder that is whole in itself against the log and the copies that the cluster has of the same node, and says what came of it.
 // until is when the folder was copied; it is zero if that is not known.
-func CompareFolder(ctx context.Context, cl *client.Client, dir string, until time.Time, rep *audit.Report) (string, error) {
+func compareFolder(ctx context.Context, cl *client.Client, dir string, until time.Time, rep *audit.Report) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, allTime)
+	defer cancel()
 	st, err := cl.State(ctx, false)
 	if err != nil {
-		return Unproved + err.Error(), nil
+		return unproved + err.Error(), nil
 	}
 	list, _ := cl.Audits(ctx, audit.Query{Records: []uint64{rep.First.Seq, rep.Last.Seq, rep.Last.Seq + 1}, Copies: true}) // else the heads tell
 	node := ""
@@ -111,7 +115,7 @@ func CompareFolder(ctx context.Context, cl *client.Client, dir string, until tim
 	case node != "":
 		return fmt.Sprintf("It is the log of %s, as far as the cluster has it.", node), nil
 	}
-	return Unproved + "it knows no record of this log.", nil
+	return unproved + "it knows no record of this log.", nil
 }
 
 // WhoseLog names the log or the copy that an answer is about.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/admin/auditproof"
 	"github.com/quorate/quorate/crm/audit"
-	"github.com/quorate/quorate/crm/audit/due"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -178,39 +178,23 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 	if q.all {
 		return s.verifyAll(c, q)
 	}
-	expect := audit.Expect{Pruned: q.pruned, Since: q.Since}
-	var compared string
-	if !q.elsewhere {
-		compared = s.auditHead(c.ctx, &expect, q.Since)
-	}
-	rep, err := audit.Verify(q.dir, expect)
-	switch {
-	case errors.Is(err, fs.ErrPermission) && !q.elsewhere: // an auditor asks the daemons
+	rep, err := auditproof.Verify(c.ctx, s.live, auditproof.Folder{Dir: q.dir, Elsewhere: q.elsewhere, Until: q.Until, Pruned: q.pruned, Since: q.Since})
+	if errors.Is(err, fs.ErrPermission) && !q.elsewhere { // an auditor asks the daemons
 		return s.verifyAll(c, q)
-	case err != nil:
-	case rep.Records == 0:
-		err = &audit.BadRecord{Seq: 1, Reason: "missing: there is no record at all"}
-	case q.elsewhere:
-		compared, err = s.compareFolder(c.ctx, q, &rep)
-	default:
-		err = s.contradicted(c.ctx)
 	}
 	var bad *audit.BadRecord
-	var missing []string
-	for _, x := range rep.Missing {
-		missing = append(missing, "there is no record of "+x.String())
-	}
-	if v := (auditView{Missing: missing, Dropped: rep.Dropped, Records: rep.Records, Files: rep.Files, First: rep.First.Seq, Last: rep.Last.Seq, Signed: rep.Signed, Recovered: rep.Recovered, Compared: compared}); q.json && (err == nil || errors.As(err, &bad)) {
-		v.Intact = err == nil
+	if q.json && (err == nil || errors.As(err, &bad)) {
+		v := auditView{Intact: err == nil, Missing: rep.Unrecorded, Dropped: rep.Dropped, Records: rep.Records, Files: rep.Files,
+			First: rep.First.Seq, Last: rep.Last.Seq, Signed: rep.Signed, Recovered: rep.Recovered, Compared: rep.Compared}
 		if err := s.printJSON(v); err != nil || v.Intact {
-			return cmp.Or(err, unrecorded(missing))
+			return cmp.Or(err, explain(auditproof.Unrecorded(rep.Unrecorded)))
 		}
 	}
 	if errors.As(err, &bad) {
 		if !q.json && bad.Seq > rep.Last.Seq {
 			s.printf("%d records are as they were written, up to record %d.\n", rep.Records, rep.Last.Seq)
 		}
-		return hint(fmt.Errorf("the audit log in %s was changed or is damaged: %w", q.dir, bad), "keep the folders as they are, and compare them with what was sent elsewhere")
+		return explain(auditproof.Damaged(fmt.Errorf("the audit log in %s was changed or is damaged: %w", q.dir, bad)))
 	}
 	if err != nil {
 		return auditError(q.dir, err)
@@ -227,45 +211,8 @@ func (s *Shell) cmdAuditVerify(c *call) error {
 	if rep.Dropped > 0 {
 		s.printf("The log says that %s could not be written.\n", number(int(rep.Dropped), "record"))
 	}
-	s.printf("%s\n", compared)
-	return unrecorded(missing)
-}
-
-// unrecorded is the error for revisions and fencings that have no record; nil for none.
-func unrecorded(missing []string) error {
-	if len(missing) == 0 {
-		return nil
-	}
-	return coded("unhealthy", errors.New(strings.Join(missing, "\n")), "\"crm diff REVISION\" and \"crm fence history\" show them; once they are explained, --since TIME leaves them out")
-}
-
-// auditHead asks the cluster for the newest record that it knows of this node's log, and says what it got.
-func (s *Shell) auditHead(ctx context.Context, expect *audit.Expect, since time.Time) string {
-	cl, err := s.live()
-	if err != nil {
-		return "Not compared with the cluster: " + err.Error()
-	}
-	ctx, cancel := context.WithTimeout(ctx, apiTime)
-	defer cancel()
-	l, err := cl.Local(ctx)
-	if err != nil {
-		return "Not compared with the cluster: " + err.Error()
-	}
-	st, err := cl.State(ctx, false)
-	if err != nil {
-		return "Not compared with the cluster: " + err.Error()
-	}
-	// What another node may have recorded is for --all to find.
-	expect.Due = slices.DeleteFunc(due.Of(st, l.Node, since), func(x audit.Due) bool { return x.Anywhere && len(st.Members) > 1 })
-	head, ok := st.AuditHeads[l.Node]
-	if !ok {
-		return "Not compared with the cluster: it knows no record of " + l.Node + " yet."
-	}
-	expect.Heads = append(expect.Heads, audit.Head{Seq: head.Seq, Hash: head.Hash})
-	if list, err := cl.Audits(ctx, audit.Query{Node: l.Node, Newest: true}); err == nil && len(list) == 1 && list[0].Newest != nil {
-		expect.Written = *list[0].Newest
-	}
-	return fmt.Sprintf("Record %d is the one that the cluster knows.", head.Seq)
+	s.printf("%s\n", rep.Compared)
+	return explain(auditproof.Unrecorded(rep.Unrecorded))
 }
 
 func (s *Shell) cmdAuditShow(c *call) error {

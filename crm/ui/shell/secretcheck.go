@@ -7,11 +7,15 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 )
+
+// secretCheckTime bounds the question to all nodes.
+const secretCheckTime = 2 * time.Minute
 
 // cmdSecretCheck says which node can resolve which reference.
 func (s *Shell) cmdSecretCheck(c *call) error {
@@ -26,7 +30,7 @@ func (s *Shell) cmdSecretCheck(c *call) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, allTime)
+	ctx, cancel := context.WithTimeout(c.ctx, secretCheckTime)
 	defer cancel()
 	answers, err := cl.CheckSecrets(ctx)
 	if err != nil {

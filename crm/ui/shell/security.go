@@ -45,8 +45,10 @@ func (s *Shell) cmdScore(c *call) error {
 	if f.Gone, err = s.lostServices(c); err != nil {
 		f.Unsure = err.Error()
 	}
-	if f.Logs, _, err = s.askAll(c.ctx, &auditQuery{Query: audit.Query{Verify: true, Since: security.RecordsSince(f.Now)}}); err != nil {
+	if logs, err := s.askAll(c.ctx, &auditQuery{Query: audit.Query{Verify: true, Since: security.RecordsSince(f.Now)}}); err != nil {
 		f.NoLogs = err.Error()
+	} else {
+		f.Logs = logs.Answers
 	}
 	if v, err := s.vulnerabilities(c.ctx, s.vulnerabilityFolder()); err != nil {
 		f.NoVulnerabilities = "vulnerabilities were not looked up (crm security vulnerabilities): " + err.Error()

@@ -208,7 +208,7 @@ func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
 	if r.masked {
 		v.Document = cib.WithoutSecrets(v.Document, nil)
 	}
-	doc, leader, local, snap := v.Document, v.Leader, v.Local, &editor.Snapshot{Doc: v.Document, State: v.State}
+	doc, leader, snap := v.Document, v.Leader, &editor.Snapshot{Doc: v.Document, State: v.State}
 	if snap.State != nil {
 		status.Describe(doc, snap.State)
 		r.o.Fencing = status.FencingEvents(snap.State)
@@ -235,7 +235,7 @@ func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
 	case r.output == "json":
 		return s.printJSON(look.Report(leader, verdict))
 	case r.simple:
-		return s.statusSimple(cluster, quorate, health.LinkTroubles(local), verdict)
+		return s.statusSimple(cluster, look.Faults(verdict))
 	default:
 		s.statusText(cluster, snap, leader, quorate, look.Troubles(), verdict, r)
 	}
@@ -259,31 +259,15 @@ func (s *Shell) statusXML(cluster *model.Cluster, snap *editor.Snapshot, r *stat
 }
 
 // statusSimple prints one line for a monitoring system, and fails where something needs a look.
-func (s *Shell) statusSimple(c *model.Cluster, quorate bool, links []string, v *api.Verdict) error {
+func (s *Shell) statusSimple(c *model.Cluster, faults []string) error {
+	if len(faults) > 0 {
+		return failf("unhealthy", "CLUSTER WARN: %s", strings.Join(faults, ", "))
+	}
 	online := 0
-	var bad []string
 	for _, n := range c.Nodes {
-		switch {
-		case n.Unclean:
-			bad = append(bad, "unclean node: "+n.Name)
-		case n.Online:
+		if n.Online {
 			online++
-		case !n.IsGuestKind():
-			bad = append(bad, "offline node: "+n.Name)
 		}
-	}
-	if !quorate {
-		bad = append([]string{"no quorum"}, bad...)
-	}
-	bad = append(bad, links...)
-	if len(v.Down) > 0 {
-		bad = append(bad, "not running: "+admin.Some(v.Down))
-	}
-	if urgent := health.NeedsPerson(v); len(bad) == 0 && len(urgent) > 0 {
-		bad = append(bad, strings.Join(strings.Fields(urgent[0].What), " "))
-	}
-	if len(bad) > 0 {
-		return failf("unhealthy", "CLUSTER WARN: %s", strings.Join(bad, ", "))
 	}
 	total, _, _ := status.Instances(c)
 	s.printf("CLUSTER OK: %d nodes online, %d resource instances configured\n", online, total)
