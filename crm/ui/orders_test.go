@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/simulate"
@@ -52,6 +53,8 @@ type orderCase struct {
 	refused bool
 	// warns is part of what the shell, the API and the page say. The tools print what Pacemaker's print.
 	warns string
+	// weakens is part of what the shell and the API say of lost protection. The page says that in its plan.
+	weakens string
 	// done are the starts and stops that follow, sorted.
 	done string
 	// has and lacks are parts of the configuration and the tickets afterwards; same says that those are as before.
@@ -87,7 +90,8 @@ var orderCases = []orderCase{
 		order: order{do: "move", on: "web", node: "d"}, refused: true, same: true},
 	{name: "a second timed ban", prepare: typed("crm resource ban web b --for 1h"),
 		shell: "crm resource ban web c --for 1h", tool: "crm_resource -B -r web -N c -u PT1H",
-		order: order{do: "ban", on: "web", node: "c", seconds: 3600}, has: []string{"cli-ban-web-on-b", "cli-ban-web-on-c"}},
+		order: order{do: "ban", on: "web", node: "c", seconds: 3600}, has: []string{"cli-ban-web-on-b", "cli-ban-web-on-c"},
+		weakens: "no other node can run web"},
 	{name: "clear for another node than that of a timed move", prepare: typed("crm resource move web a --for 1h", "crm resource ban web b --for 1h"),
 		shell: "crm resource clear web b", tool: "crm_resource -U -r web -N b",
 		order: order{do: "clear", on: "web", node: "b"}, has: []string{"cli-prefer-web"}, lacks: []string{"cli-ban"}},
@@ -138,10 +142,40 @@ var orderCases = []orderCase{
 		tool: "crm_resource -r g1 -m -p target-role -v Started", order: order{do: "start", on: "g1"}, done: "start g1 a"},
 	{name: "stop in an unmanaged group", prepare: typed("crm resource unmanage g"), shell: "crm resource stop g2",
 		order: order{do: "stop", on: "g2"}, warns: "g2 does not stop yet: g is unmanaged"},
+	{name: "stop in maintenance mode", prepare: typed("crm maintenance on"), shell: "crm resource stop web",
+		order: order{do: "stop", on: "web"}, warns: "web does not stop yet: the cluster is in maintenance mode"},
+	{name: "stop on a node in maintenance", prepare: typed("crm node maintenance a"), shell: "crm resource stop g",
+		order: order{do: "stop", on: "g"}, warns: "g does not stop yet: it runs on a, which is in maintenance"},
+	{name: "stop of a group with an unmanaged member", prepare: typed("crm resource unmanage g2"), shell: "crm resource stop g",
+		order: order{do: "stop", on: "g"}, warns: "g does not stop yet: g2 is unmanaged"},
+	{name: "start while all are to stop", prepare: typed("crm configure property stop-all-resources=true"), shell: "crm resource start web",
+		order: order{do: "start", on: "web"}, warns: "stop-all-resources"},
+	{name: "start of what is banned everywhere", prepare: typed("crm resource stop uc", "crm resource ban uc c"), shell: "crm resource start uc",
+		order: order{do: "start", on: "uc"}, warns: "uc does not start yet: constraints"},
+	{name: "move of a clone to a node that has an instance", shell: "crm resource move pc b",
+		order: order{do: "move", on: "pc", node: "b"}, warns: "pc runs on b already"},
+	{name: "grant of a ticket in standby", prepare: typed("crm site ticket standby t"), shell: "crm site ticket grant t",
+		order: order{target: ops.Ticket, do: "grant", on: "t"}, warns: "is in standby, so nothing starts"},
+	{name: "move to a node in standby", prepare: typed("crm node standby b"), shell: "crm resource move web b", tool: "crm_resource -M -r web -N b",
+		order: order{do: "move", on: "web", node: "b"}, warns: "web does not move to b yet: that node is in standby"},
+	{name: "move of what is unmanaged", prepare: typed("crm resource unmanage g"), shell: "crm resource move g b",
+		order: order{do: "move", on: "g", node: "b"}, warns: "g does not move to b yet: g1 is unmanaged"},
+	{name: "move of a member to where its group is banned", prepare: typed("crm resource ban g b"), shell: "crm resource move g1 b",
+		order: order{do: "move", on: "g1", node: "b"}, warns: "g1 does not move to b yet: other constraints"},
+	{name: "move of what is stopped", prepare: typed("crm resource stop g"), shell: "crm resource move g b",
+		order: order{do: "move", on: "g", node: "b"}, has: []string{"cli-prefer-g"}},
+	{name: "clear of a group whose member was moved", prepare: typed("crm resource move g1 b"), shell: "crm resource clear g", tool: "crm_resource -U -r g",
+		order: order{do: "clear", on: "g"}, warns: "the move of g1 to b is still in force: clear g1", same: true},
+	{name: "clear of the child of a banned clone", prepare: typed("crm resource ban pc b"), shell: "crm resource clear p",
+		order: order{do: "clear", on: "p"}, warns: "the ban of pc from b is still in force: clear pc", same: true},
+	{name: "restart of a clone on a node keeps the ban of the promoted role",
+		prepare: typed("crm resource meta pc set promotable true", "crm_resource -B -r pc -N b --promoted"),
+		shell:   "crm resource restart pc --node b", tool: "crm_resource --restart -r pc -N b", order: order{do: "restart", on: "pc", node: "b"},
+		done: "start p b, stop p b", same: true},
 	{name: "start of a group leaves no empty set", prepare: typed("crm resource stop g1"), shell: "crm resource start g",
 		order: order{do: "start", on: "g"}, done: "start g1 a, start g2 a", lacks: []string{"meta primitive"}},
 	{name: "unmanage", shell: "crm resource unmanage p", tool: "crm_resource -r p -m -p is-managed -v false",
-		order: order{do: "unmanage", on: "p"}, has: []string{"clone pc p meta is-managed=false"}},
+		order: order{do: "unmanage", on: "p"}, has: []string{"clone pc p meta is-managed=false"}, weakens: "not recovered: p"},
 	{name: "standby", shell: "crm node standby b", tool: "crm_standby -N b -v on",
 		order: order{target: ops.Node, do: "standby", on: "b"}, done: "stop p b", has: []string{"standby=on"}},
 	{name: "online", prepare: typed("crm node standby b"), shell: "crm node online b", tool: "crm_standby -N b -v off",
@@ -211,8 +245,11 @@ func TestOrders_EachFrontEnd(t *testing.T) {
 				if ok == row.refused {
 					t.Fatalf("success = %v: %s", ok, said)
 				}
-				if name != "tool" && (!strings.Contains(said, row.warns) || row.warns == "" && strings.Contains(said, `"warnings"`)) {
+				if name != "tool" && (!strings.Contains(said, row.warns) || row.warns+row.weakens == "" && strings.Contains(said, `"warnings"`)) {
 					t.Errorf("it says %s, want the warning %q", said, row.warns)
+				}
+				if (name == "api" || name == "shell") && !strings.Contains(said, row.weakens) {
+					t.Errorf("it says %s, want the warning %q", said, row.weakens)
 				}
 				if name == "api" && strings.Contains(said, "crm ") {
 					t.Errorf("a program is told to run a command: %s", said)
@@ -263,6 +300,67 @@ func TestTickets_API(t *testing.T) {
 	}
 }
 
+// A ticket's XML must not get a second id, and a misspelt "true" must not revoke it.
+func TestTickets_BadAttributes(t *testing.T) {
+	c := newCluster(t, ordered)
+	for name, value := range map[string]string{"id": "u", "granted": "ture", "standby": "maybe"} {
+		if said, ok := c.api(api.PathTicketOrder, api.TicketOrder{Ticket: "t", Order: "set", Attribute: name, Value: value}); ok {
+			t.Errorf("the API sets %s: %s", name, said)
+		}
+		if said, ok := c.run("crm_ticket -f -t t -S " + name + " -v " + value); ok {
+			t.Errorf("the tool sets %s: %s", name, said)
+		}
+	}
+}
+
+// oneLook is a node that ends a wait when that goes on after it has read the state.
+type oneLook struct {
+	*client.Client
+	read bool
+	end  func()
+}
+
+func (o *oneLook) State(ctx context.Context, stale bool) (*command.State, error) {
+	o.read = true
+	return o.Client.State(ctx, stale)
+}
+
+func (o *oneLook) Local(ctx context.Context) (*api.Local, error) {
+	if o.read {
+		o.end()
+	}
+	return o.Client.Local(ctx)
+}
+
+// A resource whose stop has failed runs until its node is fenced. A wait for it lasts as long, and one for another does not.
+func TestWaitFor_Fencing(t *testing.T) {
+	c := newCluster(t, `primitive power stonith:fence_test params pcmk_host_list="a b c"
+primitive web ocf:test:Dummy
+primitive other ocf:test:Dummy
+location web-on-a web 10: a
+location other-on-b other 10: b`)
+	c.edit(func(*command.State) { c.stuck, c.local.Idle = true, false })
+	c.must("crm resource stop web")
+	c.inject(simulate.Injection{Operations: []string{"web_stop_0@a=1"}})
+	for id, wantDone := range map[string]bool{"web": false, "other": true} {
+		ctx, end := context.WithCancel(t.Context())
+		err := editor.WaitFor(ctx, &oneLook{Client: client.New(c.socket), end: end}, time.Hour, []string{id})
+		end()
+		if (err == nil) != wantDone {
+			t.Errorf("the wait for %s ends with %v", id, err)
+		}
+	}
+}
+
+// The page does not take the confirmation that a resource is stopped for the one that a node is off.
+func TestPage_ClearstateOfResource(t *testing.T) {
+	c := newCluster(t, ordered)
+	said, _ := c.web("/api/plan", map[string]any{"target": "resource", "do": "clearstate", "on": "b", "node": "a"})
+	if strings.Contains(said, "b is off") || !strings.Contains(said, "error") {
+		t.Errorf("the plan is %s", said)
+	}
+}
+
 // A restart that is interrupted while it waits for the stop leaves the configuration as it was. Until then the verdict names it.
 func TestRestart_Interrupted(t *testing.T) {
 	c := newCluster(t, ordered)
@@ -287,6 +385,20 @@ func TestRestart_Interrupted(t *testing.T) {
 	}
 	if left := cib.Diff(before, c.now().Document); len(left) > 0 {
 		t.Errorf("left are %v", cib.Describe(before, left))
+	}
+}
+
+// A restart does not take back a ban that the cluster has yet to carry out.
+func TestRestart_AfterBan(t *testing.T) {
+	c := newCluster(t, ordered)
+	c.edit(func(*command.State) { c.stuck = true })
+	c.must("crm resource ban web a")
+	c.mu.Lock()
+	c.stuck = false // the next change lets the cluster act
+	c.mu.Unlock()
+	c.must("crm resource restart web")
+	if !strings.Contains(c.stored(), "cli-ban-web-on-a") || slices.Contains(c.done, "start web a") {
+		t.Errorf("done: %v, with %s", c.done, c.stored())
 	}
 }
 

@@ -28,25 +28,39 @@ func move(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
 	if r.Node == "" {
 		return nil, admin.Failf("bad-usage", "move needs a node")
 	}
-	there := !r.Promoted && runsOnlyOn(ctx, c, r.Names[0], r.Node)
-	if there && r.MustMove {
+	id := r.Names[0]
+	v, _ := c.Read(ctx) // the change that follows reports errors
+	nodes := runsOn(v, id)
+	there := !r.Promoted && slices.ContainsFunc(nodes, func(name string) bool { return strings.EqualFold(name, r.Node) })
+	if there && len(nodes) == 1 && r.MustMove {
 		return nil, ErrAlreadyThere
 	}
 	out, err := place(ctx, c, r, false)
-	if err == nil && there {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("%s runs on %s already: nothing moves, and the constraint keeps it there", r.Names[0], out.Node))
+	switch {
+	case err != nil:
+	case there:
+		out.Warnings = append(out.Warnings, fmt.Sprintf("%s runs on %s already: nothing moves, and the constraint keeps it there", id, out.Node))
+	case !r.Promoted && wholeView(v):
+		if why := moveObstacle(v, id, out.Node); why != "" {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("%s does not move to %s yet: %s", id, out.Node, why))
+		}
 	}
 	return out, err
 }
 
-// runsOnlyOn reports whether a resource is known to run on a node and on no other. The change that follows reports errors.
-func runsOnlyOn(ctx context.Context, c admin.Cluster, id, node string) bool {
-	v, err := c.Read(ctx)
-	if err != nil {
-		return false
+// runsOn returns the nodes that are known to run a resource. The view may be nil.
+func runsOn(v *admin.View, id string) []string {
+	if v == nil {
+		return nil
 	}
-	only, err := OnlyNode(v, id, "")
-	return err == nil && strings.EqualFold(only, node)
+	if _, err := configured(v.Document, id); err != nil {
+		return nil
+	}
+	m, err := v.Model()
+	if err != nil {
+		return nil
+	}
+	return admin.ActiveNodes(m, id)
 }
 
 // ban keeps a resource off a node; without one, off the node that it runs on.
@@ -138,6 +152,7 @@ func clearMoves(ctx context.Context, c admin.Cluster, r *Request) (*Result, erro
 			out.Constraints = append(out.Constraints, k.ID)
 			return true
 		})
+		out.Warnings = stillPlaced(&doc.Config, r, id)
 		if r.Node != "" && len(out.Constraints) == 0 { // a constraint may name a node that was removed since
 			_, err := nodeName(doc, r.Node)
 			return err
@@ -153,9 +168,12 @@ func (r *Request) clears(p cib.Placement) bool {
 		return false
 	case r.Node != "" && !strings.EqualFold(p.Node, r.Node) && (p.Ban || !r.AnyMove):
 		return false
-	case !r.Expired:
-		return true
 	}
+	return !r.Expired || ended(p)
+}
+
+// ended reports whether the time of a move or a ban is over.
+func ended(p cib.Placement) bool {
 	end, err := iso8601.ParseDate(p.End, time.Now(), time.Local)
 	return err == nil && end.Before(time.Now())
 }

@@ -121,7 +121,7 @@ func (s *restarter) prepare(v *admin.View) error {
 		if role, _ := cib.Value(x.Meta, "target-role"); strings.EqualFold(role, "Stopped") {
 			return admin.Failf("wrong-state", "%s is stopped by its target-role: start it instead", x.ID)
 		}
-		if err := s.add(v.Document, m, x.ID); err != nil {
+		if err := s.add(m, x.ID); err != nil {
 			return err
 		}
 	}
@@ -133,7 +133,7 @@ func (s *restarter) prepare(v *admin.View) error {
 }
 
 // add takes one resource into the restart.
-func (s *restarter) add(doc *cib.Document, m *model.Cluster, id string) error {
+func (s *restarter) add(m *model.Cluster, id string) error {
 	node := s.request.Node
 	nodes := admin.ActiveNodes(m, id)
 	if node != "" && !slices.Contains(nodes, node) {
@@ -151,14 +151,10 @@ func (s *restarter) add(doc *cib.Document, m *model.Cluster, id string) error {
 	}
 	top := primitives[0].Top(true)
 	stopped := time.Now().Add(s.limit() + constraintMargin)
-	moved := slices.ContainsFunc(doc.Config.Constraints, func(k cib.Constraint) bool {
-		p, ok := k.Placement()
-		return ok && p.Resource == top.ID && !p.Ban
-	})
 	switch cloned := top.Kind == cib.Clone || top.Kind == cib.Bundle; {
 	case cloned && node != "":
 		s.bans = append(s.bans, cib.Placement{Resource: top.ID, Node: node, Ban: true, End: EndText(stopped)})
-	case !cloned && !moved && len(nodes) == 1:
+	case !cloned && len(nodes) == 1:
 		s.pins = append(s.pins, cib.Placement{Resource: top.ID, Node: nodes[0], End: EndText(stopped.Add(s.limit()))})
 	}
 	return nil
@@ -201,8 +197,17 @@ func (s *restarter) limit() time.Duration { return cmp.Or(s.request.Timeout, Def
 
 // stop has the resources stop. A member's own target-role overrides that of its group or clone, so it is changed, too.
 func (s *restarter) stop(doc *cib.Document) error {
-	for _, p := range slices.Concat(s.bans, s.pins) {
+	// A move or a ban by hand says where the resource is to run, also if the cluster has not yet carried it out.
+	s.pins = slices.DeleteFunc(s.pins, func(pin cib.Placement) bool {
+		return slices.ContainsFunc(relatedPlacements(&doc.Config, pin.Resource), func(p cib.Placement) bool {
+			return !p.Ban || strings.EqualFold(p.Node, pin.Node)
+		})
+	})
+	for _, p := range s.pins {
 		cib.PlaceResource(&doc.Config, p)
+	}
+	for _, p := range s.bans {
+		addBan(&doc.Config, p)
 	}
 	s.roles = map[string]string{}
 	if len(s.bans) > 0 {
@@ -221,6 +226,19 @@ func (s *restarter) stop(doc *cib.Document) error {
 		})
 	}
 	return nil
+}
+
+// addBan adds the ban of a restart. It keeps a ban from that node that is there already, such as one of the promoted role.
+func addBan(c *cib.Configuration, p cib.Placement) {
+	node := p.Node
+	if slices.ContainsFunc(c.Constraints, func(k cib.Constraint) bool {
+		old, ok := k.Placement()
+		return ok && old.Ban && old.Resource == p.Resource && old.Node == node
+	}) {
+		p.Node += "_restart" // the ids are made from it, and a ban with the same id would be replaced
+	}
+	cib.PlaceResource(c, p)
+	c.Constraints[len(c.Constraints)-1].Rules[0].Conditions[0].Attribute.Value = node
 }
 
 // release takes back what stop did to stop the resources.

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -8,11 +9,13 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/policy/model"
 )
 
 // setRole makes the orders start and stop. They warn when the new target-role has no effect yet.
 func setRole(role string) func(context.Context, admin.Cluster, *Request) (*Result, error) {
 	return func(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
+		v, _ := c.Read(ctx) // the change that follows reports errors
 		var edited *cib.Document
 		out, err := editResources(ctx, c, r, func(doc *cib.Document, x *cib.Resource) error {
 			edited = doc
@@ -22,8 +25,18 @@ func setRole(role string) func(context.Context, admin.Cluster, *Request) (*Resul
 		if err != nil {
 			return out, err
 		}
+		var m *model.Cluster
+		if wholeView(v) {
+			m = foresee(v, func(doc *cib.Document) {
+				for _, id := range out.Resources {
+					if x, err := admin.FindResource(doc, id); err == nil {
+						setForAll(doc, x, "target-role", role)
+					}
+				}
+			})
+		}
 		for _, id := range out.Resources {
-			if why := obstacle(&edited.Config, id, role); why != "" {
+			if why := cmp.Or(obstacle(&edited.Config, id, role), clusterObstacle(m, id, role)); why != "" {
 				out.Warnings = append(out.Warnings, fmt.Sprintf("%s does not %s yet: %s", id, r.Order, why))
 			}
 		}
@@ -50,7 +63,7 @@ func obstacle(c *cib.Configuration, id, role string) string {
 		if before == r {
 			break
 		}
-		if value, owner := inherited(c, before, "target-role"); strings.EqualFold(value, "Stopped") {
+		if value, owner := inherited(c, before, "target-role"); isStopped(value) {
 			return fmt.Sprintf("%s comes before it in the group %s and is stopped; start %s", before.ID, group.ID, owner)
 		}
 	}
@@ -67,6 +80,8 @@ func inherited(c *cib.Configuration, r *cib.Resource, name string) (value, owner
 	}
 	return "", ""
 }
+
+func isStopped(role string) bool { return strings.EqualFold(role, "Stopped") }
 
 func isFalse(text string) bool {
 	value, err := cib.ParseBool(text)

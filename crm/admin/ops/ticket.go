@@ -41,6 +41,9 @@ func changeTicket(ctx context.Context, c admin.Cluster, r *Request) (*Result, er
 	if r.Order != "delete" && (v.Local == nil || !v.Local.StatusOnly) {
 		out.Warnings = unusedTicket(v.Document, t.ID)
 	}
+	if r.Order == "grant" && cib.IsTrue(t.Standby) {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("the ticket %q is in standby, so nothing starts until you activate it", t.ID))
+	}
 	return out, c.Propose(ctx, e)
 }
 
@@ -109,6 +112,12 @@ func ChangedTicket(doc *cib.Document, r *Request) (t cib.TicketState, names []st
 	for _, a := range changes {
 		if a.Name == "" {
 			return t, nil, admin.Failf("bad-usage", "set needs the name of an attribute")
+		}
+		if _, err := cib.ParseBool(a.Value); err != nil && a.Value != "" && (a.Name == "granted" || a.Name == "standby") {
+			return t, nil, admin.Failf("bad-usage", "%s=%q is neither true nor false", a.Name, a.Value)
+		}
+		if a.Name == "id" && a.Value != "" { // the XML of the ticket would have that attribute twice
+			return t, nil, admin.Failf("bad-usage", "the id of a ticket is its name, and cannot be set")
 		}
 		t.Set(a.Name, a.Value)
 		names = append(names, a.Name)

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
@@ -163,6 +164,12 @@ func (w *waiter) lookAt(ctx context.Context) (done bool, err error) {
 	d, err := policy.Decide(policy.Input{Document: command.PolicyDocument(st, w.leader), Now: time.Now().UTC(), Quorate: true})
 	if err != nil {
 		return false, err
+	}
+	// What runs on a node that is to be fenced has no operation of its own, and is not stopped until the node is off.
+	for _, r := range d.Cluster.All {
+		if slices.ContainsFunc(r.Active, func(n *model.Node) bool { return n.Unclean }) && concerns(r.ID) {
+			return false, nil
+		}
 	}
 	return !slices.ContainsFunc(d.Graph.Synapses, func(s transition.Synapse) bool {
 		return s.Action.Kind == transition.ResourceOp && concerns(s.Action.Resource.ID)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
@@ -94,15 +97,33 @@ func (s *Server) order(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 		return err
 	}
 	c := &callerCluster{s: s, id: id}
+	mayKnow := s.readsAll(r.Context(), id) // warnings tell of the configuration
+	var weakens []string
+	if o.Weakens && mayKnow {
+		weakens = weakening(r.Context(), c, q)
+	}
 	done, err := ops.Do(r.Context(), c, *q)
 	if err != nil {
 		return err
 	}
 	reply := api.OrderReply{Index: c.index}
-	if s.readsAll(r.Context(), id) { // warnings tell of the configuration
-		reply.Warnings = done.Warnings
+	if mayKnow {
+		reply.Warnings = append(done.Warnings, weakens...)
 	}
 	return write(w, r, reply)
+}
+
+// weakening says which protection an order would take away. The order itself reports errors.
+func weakening(ctx context.Context, c admin.Cluster, q *ops.Request) []string {
+	before, err := c.Read(ctx)
+	if err != nil || !before.Quorate {
+		return nil
+	}
+	draft := &admin.Draft{View: before}
+	if _, err := ops.Do(ctx, draft, *q); err != nil {
+		return nil
+	}
+	return health.Weakening(before, draft.View, time.Now())
 }
 
 func (s *Server) tickets(w http.ResponseWriter, r *http.Request, id acl.Identity) error {

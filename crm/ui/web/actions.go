@@ -47,12 +47,15 @@ type preview struct {
 	confirm string
 }
 
+// previews are found by the target and the name of an order.
 var previews = map[string]preview{
-	"cleanup": {words: "Forgets the failures of %s; the cluster then looks on each node whether it runs, and starts it where it should."},
-	"refresh": {words: "Forgets the history of %s; the cluster then looks on each node whether it runs."},
-	"restart": {words: "Stops %s and what depends on it, and starts them again.", interrupts: true},
-	"fence":   {whatIf: "node %s lost"},
-	"clearstate": {whatIf: "node %s offline",
+	"resource cleanup": {words: "Forgets the failures of %s; the cluster then looks on each node whether it runs, and starts it where it should."},
+	"resource refresh": {words: "Forgets the history of %s; the cluster then looks on each node whether it runs."},
+	"resource restart": {words: "Stops %s and what depends on it, and starts them again.", interrupts: true},
+	"resource clearstate": {
+		confirm: "I have seen for myself that %s does not run on that node. If it does, it runs twice, and its data may be destroyed."},
+	"node fence": {whatIf: "node %s lost"},
+	"node clearstate": {whatIf: "node %s offline",
 		confirm: "I have seen for myself that %s is off: at the machine, its console or its power switch. If it still runs, its services run twice, and their data may be destroyed."},
 }
 
@@ -75,6 +78,11 @@ func (a *action) request() ops.Request {
 		r.Until = time.Now().Add(time.Duration(a.Lifetime) * time.Second)
 	}
 	return r
+}
+
+func (a *action) preview() preview {
+	r := a.request()
+	return previews[string(r.Target)+" "+r.Order]
 }
 
 func fill(text string, a *action) string {
@@ -123,7 +131,7 @@ func (s *Server) plan(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	known := previews[order.Name]
+	known := a.preview()
 	v, err := admin.Connect(s.client).Read(r.Context())
 	if err != nil {
 		return nil, err
@@ -176,7 +184,7 @@ func (s *Server) plan(r *http.Request) (any, error) {
 
 // after returns the cluster as it would be after an action, and the warnings of the order.
 func after(ctx context.Context, a *action, v *admin.View) (*admin.View, []string, error) {
-	if change := previews[a.Do].whatIf; change != "" {
+	if change := a.preview().whatIf; change != "" {
 		in, err := explain.WhatIf(v.Input(time.Now()), fill(change, a))
 		then := *v
 		then.Document = in.Document
