@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 
 	"github.com/fxamacker/cbor/v2"
 
@@ -160,7 +161,7 @@ func (s *Started) begin() error {
 			}
 		}
 	}
-	if err := atomicfile.Write(filepath.Join(s.cfg.Files, bootFile), 0o600, []byte(s.cfg.Boot)); err != nil {
+	if err := s.noteBoot(); err != nil {
 		return err
 	}
 	state := "whole"
@@ -168,6 +169,17 @@ func (s *Started) begin() error {
 		state = "doubt"
 	}
 	return atomicfile.Write(filepath.Join(s.cfg.Dir, bootFile), 0o600, []byte(s.cfg.Boot+"\n"+state))
+}
+
+// noteBoot writes down that a runner has run in this boot. On a full disk it removes the note of an earlier boot instead:
+// without any note, a runner that finds no records asks what ran before it.
+func (s *Started) noteBoot() error {
+	name := filepath.Join(s.cfg.Files, bootFile)
+	err := atomicfile.Write(name, 0o600, []byte(s.cfg.Boot))
+	if errors.Is(err, syscall.ENOSPC) {
+		return os.RemoveAll(name)
+	}
+	return err
 }
 
 // get returns the record of a resource; nil = it was not started in this boot. Do not change it.
@@ -224,8 +236,13 @@ func (s *Started) put(resource string, d started, p subprocess.Program) error {
 	defer s.mu.Unlock()
 	if p.Path != "" {
 		d.SHA256 = p.SHA256
-		var err error
-		if d.File, err = s.copy(p); err != nil {
+		// The copy matters only if the agent's file is changed. A full disk must not keep a service down for that.
+		switch file, err := s.copy(p); {
+		case err == nil:
+			d.File = file
+		case errors.Is(err, syscall.ENOSPC):
+			d.File = ""
+		default:
 			return fmt.Errorf("copy of the agent: %w", err)
 		}
 	}

@@ -306,7 +306,8 @@ func (l *Log) resume() error {
 	}
 	l.head = Head{l.cfg.Node, l.seq, l.prev}
 	if l.torn >= 0 {
-		if err := l.repair(); err != nil {
+		// A full disk is what tears a tail most often. The first record that finds room repairs it then.
+		if err := l.repair(); err != nil && !errors.Is(err, unix.ENOSPC) {
 			return fmt.Errorf("recover audit log: %w", err)
 		}
 	}

@@ -21,8 +21,6 @@ const (
 	// minFree is what must be free on the disk of the state to start, unless the raft log has its reserve: the raft log and the audit log grow in steps
 	// of a few megabytes, and a node whose disk is full ends.
 	minFree = 32 << 20
-	// minFreeBesideReserve is what must be free otherwise, for the runner's own files.
-	minFreeBesideReserve = 1 << 20
 	// maxJoinClock is how far the clock of a joining node may be off. Certificates begin that much in the past.
 	maxJoinClock = 5 * time.Minute
 )
@@ -30,10 +28,11 @@ const (
 // builtAfter is a moment that every right clock is past.
 var builtAfter = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// neededToStart is how many bytes must be free on the disk of the state.
+// neededToStart is how many bytes must be free on the disk of the state. A node can do without all that it writes there but
+// the raft log.
 func (p Paths) neededToStart() uint64 {
 	if raftlog.HasReserve(p.logDir()) {
-		return minFreeBesideReserve
+		return 0
 	}
 	return minFree
 }

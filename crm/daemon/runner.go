@@ -167,8 +167,8 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if err := keepLastRecords(p); err != nil {
 		log.Warn("last records of the audit log", "error", err)
 	}
-	if _, err := auditLog.Append("daemon-start", map[string]any{"version": version.Version, "pid": os.Getpid()}, true); err != nil {
-		return err
+	if _, err := records.Append("daemon-start", map[string]any{"version": version.Version, "pid": os.Getpid()}, true); err != nil {
+		log.Error("audit log", "error", err)
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
