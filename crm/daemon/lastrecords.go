@@ -28,6 +28,9 @@ const (
 	lastWordsTail = 256 << 10 // bytes of the log that are looked at
 )
 
+// outcomeFields come first in a line, which is cut at lastWordBytes: a failed stop may be why the node was fenced.
+var outcomeFields = []string{"operation", "rc", "resource", "reason"}
+
 // lastRecordsFile has the newest records from before this start. The runner, which alone reads the audit log, writes it for the node process.
 func (p Paths) lastRecordsFile() string { return filepath.Join(p.nodeDir(), "last-records") }
 
@@ -88,8 +91,11 @@ func newestRecords(dir string) ([]string, error) {
 			continue
 		}
 		var words []string
-		for _, name := range slices.Sorted(maps.Keys(r.Data)) {
-			words = append(words, fmt.Sprintf("%s=%v", name, r.Data[name]))
+		for _, name := range slices.Concat(outcomeFields, slices.Sorted(maps.Keys(r.Data))) {
+			if value, ok := r.Data[name]; ok {
+				words = append(words, fmt.Sprintf("%s=%v", name, value))
+				delete(r.Data, name)
+			}
 		}
 		list = append(list, agents.CleanLine(r.Time.UTC().Format("2006-01-02T15:04:05.000Z")+" "+r.Event+" "+strings.Join(words, " "), lastWordBytes))
 	}
