@@ -405,6 +405,9 @@ func (m *members) look() []controller.NodeView {
 		if p.State == membership.Unknown || here(p.State) {
 			comesBy = time.Duration(m.began.Add(m.limits.NeverHeard))
 		}
+		if r := &m.n.votes.regained; r.awaits(p) {
+			comesBy = max(comesBy, time.Duration(r.at.Add(m.limits.NewPeer)))
+		}
 		out = append(out, controller.NodeView{ComesBy: comesBy, Name: m.names[p.Node], Reachable: here(p.State) && !lost && m.n.votes.knows(raft) && !m.part.fresh[raft] && m.n.mayJoin(raft), Lost: lost,
 			Left: p.State == membership.Left && !lost, Leaving: p.Leaving, Incarnation: uint64(p.Incarnation), Boot: p.Boot,
 			Cut: p.State == membership.Cut, Feature: m.levels[p.Node]})

@@ -22,6 +22,7 @@ type votes struct {
 	decision quorum.Decision
 	conf     replica.ConfState // as of the last update
 	since    uint64            // the applied index when its voters were new
+	regained regained
 
 	// seenAll: under the configuration of conf this process was caught up with the leader while all voters were
 	// there. Until then its log may lack what a former survivor has committed.
@@ -110,6 +111,7 @@ func (v *votes) update() {
 			v.decision = d
 		}
 	}
+	v.regained.observe(v.n.now, v.majority(), len(conf.Voters))
 	if v.decision.Reason != was && len(conf.Voters) > 1 {
 		v.n.note(Info, "quorum", "reason", v.decision.Reason.String(), "votes", v.decision.Votes, "of", v.decision.Voters)
 	}

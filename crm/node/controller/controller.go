@@ -31,7 +31,8 @@ type NodeView struct {
 	Boot        string
 	Feature     uint32 // newest feature level that its program can run; 0 = unknown
 	// ComesBy is until when one that was lost may still come by itself (monotonic), since this process of the node began a moment ago
-	// and has not seen it go: it may be booting, such as after a loss of power of all; 0 = it is not waited for.
+	// and has not seen it go: it may be booting, such as after a loss of power of all. Or the majority has only just returned,
+	// as after an outage of the network. 0 = it is not waited for.
 	ComesBy time.Duration
 }
 

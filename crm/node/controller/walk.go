@@ -199,7 +199,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		case WaitsForRetry:
 			return w.deferUntil(a, l.fencing.after[a.Node], why, "the last fencing of "+a.Node+" has failed", "the pause until the next attempt is over")
 		case WaitsForMembers:
-			return w.deferUntil(a, l.comesBy(a.Node), why, a.Node+" has not been heard since "+l.cfg.Node+" was started, and may be booting", "it joins, or the time is over")
+			return w.deferUntil(a, l.comesBy(a.Node), why, a.Node+" has not been heard since "+l.cfg.Node+" was started or regained quorum, and may be booting or reconnecting", "it joins, or the time is over")
 		case WaitsForFencer:
 			return w.deferAction(a, why, "no node that is there can fence "+a.Node, "a node joins that can, or a fence device for it is configured")
 		default:

@@ -86,7 +86,7 @@ func Table(doc *cib.Document) []Limit {
 		{"runner-silent", l.RunnerSilent, "a node whose runner does not answer gets no new resources, and fences nobody"},
 		{"runner-hangs", l.RunnerHangs, "such a node is fenced, if the others keep their quorum"},
 		{"never-heard", l.NeverHeard, "a member that was not heard since the start is lost"},
-		{"new-peer", l.NewPeer, "a member that a new voter or leader has not heard yet is lost"},
+		{"new-peer", l.NewPeer, "a member that a new voter or leader has not heard yet is lost; one that is missing when quorum returns is fenced"},
 		{"leave", l.Leave, "a voter that leaves goes without having handed over its vote"},
 		{"tool-wait", ToolWait, "an agent's tool is answered from the node's own state"},
 		{"tool-leader", l.LeaderAnswers, "agents' tools stop waiting for a leader that is silent in raft"},
