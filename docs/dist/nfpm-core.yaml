@@ -23,6 +23,9 @@ overrides:
     replaces: ["quorate (<< @DEB_VERSION@)"] # older ones have these files themselves
   rpm:
     recommends: [resource-agents, fence-agents-all]
+# Without this dpkg would install such an older one beside this package, and keep the newer programs without a word.
+deb:
+  breaks: ["quorate (<< @DEB_VERSION@)"]
 scripts:
   postinstall: docs/dist/postinstall.sh
   preremove: docs/dist/preremove.sh
