@@ -39,6 +39,9 @@ class Service:
     def repair(self, lab, victim):
         """What an administrator has to do on a machine that was lost, before the service can run there again."""
 
+    def rebuild(self, lab: Lab, node: str) -> None:
+        """What an administrator has to do on a machine that was fenced, before its daemon may start again."""
+
 
 class Nginx(Service):
     name = "nginx"
@@ -145,8 +148,7 @@ class PAF(PostgreSQL):
     name = "paf"
     unpack = "resource-agents-paf"
     quick = ()
-    # Without the loss of the primary: after that an administrator has to rebuild its data.
-    faults, pair_faults = ("quorum",), ("peer-off",)
+    faults = ("power-off", "cable", "standby", "crash", "quorum")
 
     def __init__(self) -> None:
         super().__init__()
@@ -184,7 +186,19 @@ sed "/^include/d" postgresql.conf >first.conf
         lab.patient(lambda: all(score(n) > 1 for n in lab.nodes), 120)
 
     def repair(self, lab: Lab, victim: str) -> None:
-        """The faults of this service leave nothing to repair."""
+        """Nothing is left to do after rebuild()."""
+
+    def rebuild(self, lab: Lab, node: str) -> None:
+        """A primary that was lost may have more than its successor, so PAF's manual has its data replaced."""
+        data = f"{lab.dir}/disks/{node}{self.data}"
+        if "in production" not in run("env", "LC_ALL=C", f"{self.bin}/pg_controldata", data):
+            return
+
+        def copy() -> str:
+            shutil.rmtree(data, ignore_errors=True)
+            return run("runuser", "-u", "postgres", "--", f"{self.bin}/pg_basebackup", "-h", ADDRESS, "-D", data, "-c", "fast", cwd="/")
+        shutil.chown(os.path.dirname(data), "postgres", "postgres")
+        lab.patient(copy, 120, 1)
 
 
 class Redis(Service):
@@ -292,7 +306,11 @@ class Galera(MySQL):
     order = both("gal", "promote", "galip")
     main, moved, killed = "galip", "galip", ("gal", "galip")
     # One of two machines is no majority for Galera itself, and would fail its monitor. With pc.ignore_sb it leaves that to fencing.
-    settings = """binlog_format=row
+    # The agent fails the promotion of a joiner that has not caught up 2 s after it has written its process id. So what a machine has
+    # missed is applied in parallel, and without a sync for each row: the other machines have those.
+    settings = """wsrep_slave_threads=4
+innodb_flush_log_at_trx_commit=2
+binlog_format=row
 default_storage_engine=InnoDB
 innodb_autoinc_lock_mode=2
 wsrep_on=ON

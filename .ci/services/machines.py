@@ -140,6 +140,7 @@ class Lab:
         self.unpacked = unpacked
         self.fence_seconds = fence_seconds  # how long the power switch takes to switch a machine off
         self.dir, self.systemd, self.recovered = folder, False, lambda victim: True
+        self.before_boot = lambda name: None  # called when the power switch is about to switch a machine on
         common = f"{folder}/common"
         os.makedirs(f"{common}/fence")
         os.makedirs(f"{folder}/disks")
@@ -241,6 +242,7 @@ class Lab:
             self.patient(lambda: self.recovered(m.name), 60)
         except RuntimeError:
             pass
+        self.before_boot(m.name)
         m.on()
 
     def form(self):
