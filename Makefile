@@ -17,7 +17,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
-.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-migrate test-manual test-twin test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-machines test-migrate test-manual test-twin test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -69,6 +69,11 @@ TWIN ?= $(if $(SHORT),control short)
 
 test-twin: build ## the same scenarios on Pacemaker and on Quorate, compared: needs root (SHORT=1: the short form; TWIN=1-200: generated ones)
 	@$(if $(PEER_ROOT),.ci/in-root $(PEER_ROOT),.ci/with-pacemaker) bin/quorate-lab twin $(TWIN)
+
+test-machines: ## the packages on emulated machines with DRBD, NFS, LVM and watchdogs: needs root and an idle host (CASES="power:panic disk")
+	@$(MAKE) --no-print-directory dist DIST_ARCHS= >/dev/null
+	@python3 .ci/machines/test_counts.py
+	@GO='$(GO)' .ci/machines/run.py $(CASES)
 
 # Released versions: each stays upgradable for good. Add the commit, and run .ci/release-state COMMIT.
 RELEASES = e06aad3 f22d065
