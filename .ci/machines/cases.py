@@ -31,6 +31,12 @@ def wait_for(c: Cluster, machine: Machine, event: str, how: str = "") -> float:
     return happened(c, machine, event, how)
 
 
+def wait_for_recovery(c: Cluster, victim: Machine) -> None:
+    """A victim that has booted before the others stop waiting for its watchdog may get the resources back itself."""
+    off = wait_for(c, victim, "power", "off")
+    eventually(lambda: c.expect_service(off))
+
+
 def fenced_after(c: Cluster, victim: Machine) -> str:
     return f"fenced after {wait_for(c, victim, 'fence') - c.faults[-1].begin:.1f} s"
 
@@ -51,7 +57,7 @@ def power_cut(c: Cluster) -> str:
     victim = c.holder()
     c.begin("power cut", victim, fenced=True)
     victim.off()
-    c.wait_for_takeover(victim)
+    wait_for_recovery(c, victim)
     return fenced_after(c, victim)
 
 
@@ -59,7 +65,7 @@ def panic(c: Cluster) -> str:
     victim = c.holder()
     c.begin("panic", victim, fenced=True)
     victim.start("echo c >/proc/sysrq-trigger")
-    c.wait_for_takeover(victim)
+    wait_for_recovery(c, victim)
     return fenced_after(c, victim)
 
 
@@ -67,7 +73,7 @@ def pause_until_switched_off(c: Cluster) -> str:
     victim = c.holder()
     c.begin("pause", victim, fenced=True)
     victim.pause()
-    c.wait_for_takeover(victim)
+    wait_for_recovery(c, victim)
     return fenced_after(c, victim)
 
 
@@ -99,7 +105,7 @@ def cut(c: Cluster, dead_lun: bool = False) -> str:
         victim.run(f"{GUEST}/dead-lun")
     c.begin("cut", victim, fenced=True)
     victim.cut("lan")
-    c.wait_for_takeover(victim)
+    wait_for_recovery(c, victim)
     fenced = fenced_after(c, victim)
     victim.reconnect("lan")
     return fenced
@@ -115,7 +121,7 @@ def hang(c: Cluster) -> str:
     victim.run(f"{GUEST}/dead-lun")
     c.begin("hang", victim, fenced=True)
     victim.start(f"{PROCESSES}; kill -STOP $runner $node; sleep 6; systemctl stop --no-block quorated; kill -KILL $runner $node")
-    c.wait_for_takeover(victim)
+    wait_for_recovery(c, victim)
     return fenced_after(c, victim)
 
 
@@ -146,7 +152,7 @@ def poweroff(c: Cluster) -> None:
     victim.start("systemctl start --no-block poweroff.target --job-mode=replace-irreversibly")
     wait_for(c, victim, "power", "off")
     expect_stopped_in_order(c, victim)
-    c.wait_for_takeover(victim)
+    wait_for_recovery(c, victim)
     time.sleep(10)  # longer than the dead time
     victim.on()
 
@@ -206,7 +212,7 @@ def revoke(c: Cluster) -> str:
     victim = holder_that_loses(c)
     fault = c.begin("cut", victim, fenced=True)
     victim.cut("lan")
-    c.wait_for_takeover(victim)
+    wait_for_recovery(c, victim)
     fenced = fenced_after(c, victim)
     # This block is behind the logical volume.
     probe = f"dd if=/dev/zero of={ISCSI_DISK} bs=4k seek=32000 count=1 oflag=direct"

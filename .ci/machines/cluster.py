@@ -157,14 +157,11 @@ class Cluster:
         expect(len(nodes) == 1, f"{resource} runs on {sorted(nodes)}")
         return self.lab.machines[min(nodes)]
 
-    def expect_service(self, since: float, without: Machine | None = None) -> None:
+    def expect_service(self, since: float) -> None:
         for resource in self.rules.exclusive:
-            expect(self.holder(resource) is not without, f"{resource} has not moved")
+            self.holder(resource)
         for writer in self.writers:
             writer.expect_ack(since)
-
-    def wait_for_takeover(self, victim: Machine) -> None:
-        eventually(lambda: self.expect_service(time.time() - 2, without=victim))
 
     def fence_constraint(self, machine: Machine) -> bool:
         """Whether DRBD's handler keeps a node with old data from being promoted."""
