@@ -3,6 +3,7 @@ package shell
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
@@ -153,4 +154,8 @@ func (b fakeBackend) Input(_ context.Context, id string) (*api.DecisionInput, er
 
 func (b fakeBackend) View(ctx context.Context, c server.Confirmation) (*command.State, error) {
 	return b.State(ctx, c != server.Unconfirmed)
+}
+
+func (fakeBackend) Incidents(context.Context) ([]api.Incident, error) {
+	return []api.Incident{{ID: 7, Observer: "n1", Began: time.Unix(1<<30, 0), Nodes: []api.IncidentNode{{Name: "n2", Fenced: true}}}}, nil
 }
