@@ -228,11 +228,14 @@ func (o *Outlook) moved(l *api.Lost) string {
 			continue // it was removed since
 		}
 		if c := cloneOf(r); c != nil { // its other instances run where they ran, and one of them may be promoted now
-			r = promoted(c)
-			if r == nil || !slices.Contains(l.Promoted, id) {
+			if !slices.Contains(l.Promoted, id) {
 				continue
 			}
 			id = c.ID + " (promoted)"
+			if r = promoted(c); r == nil {
+				nowhere = append(nowhere, id)
+				continue
+			}
 		}
 		if where := sure(r); len(where) == 0 {
 			nowhere = append(nowhere, id)
@@ -373,6 +376,8 @@ func (o *Outlook) failed(f *failure) notice {
 		out.Level, out.Does, out.Do = levelWait, fmt.Sprintf("It is at it: %s of %s.", pending, id), "Wait a moment."
 	case failing:
 		out.Level, out.Does, out.Do = levelWait, fmt.Sprintf("It stops %s and starts it again.", id), "Wait a moment."
+	case f.resource.FailureIgnored && len(where) > 0:
+		out.Level, out.Does = levelLook, fmt.Sprintf("It ignores the failure, as on-fail says: %s counts as running, but may be down.", id)
 	case len(where) > 0:
 		out.Level, out.Does = levelLook, fmt.Sprintf("%s runs on %s.", id, admin.Some(where))
 	case stopped:

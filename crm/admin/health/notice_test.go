@@ -122,3 +122,31 @@ func TestNotices_LostReplica(t *testing.T) {
 		t.Errorf("of the primary: %s", text)
 	}
 }
+
+// A failure that is ignored is no proof that the service runs.
+func TestNotices_IgnoredFailure(t *testing.T) {
+	t.Parallel()
+	o := lostNode()
+	db := o.Cluster.Resources[1]
+	db.FailureIgnored = true
+	o.Cluster.FailedOps = []model.FailedOp{{Node: db.Active[0], Resource: db, Op: &cib.HistoryOp{Operation: "monitor", RC: 7}}}
+	if list := o.failures(); len(list) != 1 || !strings.Contains(list[0].Does, "db counts as running, but may be down") {
+		t.Errorf("failures() = %+v", list)
+	}
+}
+
+// The promoted role of a lost node is missing until another instance has it.
+func TestNotices_NotPromotedYet(t *testing.T) {
+	t.Parallel()
+	o := lostNode()
+	db := o.Cluster.Resources[1]
+	db.Parent = &model.Resource{ID: "dbs", Kind: cib.Clone, Clone: &model.Clone{}, Children: []*model.Resource{db}}
+	lost := &api.Lost{Services: []string{"db"}, Promoted: []string{"db"}}
+	if got, want := o.moved(lost), "Not running: dbs (promoted)."; got != want {
+		t.Errorf("before the promotion: %q, want %q", got, want)
+	}
+	db.Role = model.RolePromoted
+	if got, want := o.moved(lost), "What ran there runs now: dbs (promoted) on beta."; got != want {
+		t.Errorf("after the promotion: %q, want %q", got, want)
+	}
+}

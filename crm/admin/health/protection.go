@@ -30,6 +30,7 @@ const (
 	stranded
 	unmanaged
 	placeless
+	unmonitored
 )
 
 // exposures lists how the cluster is unprotected. A cluster without services has nothing to protect.
@@ -56,6 +57,9 @@ func (o *Outlook) exposures() (list []exposure) {
 		// An instance that is left alone is not recovered, and what is promoted has its own instance.
 		if !s.promoted && slices.ContainsFunc(s.instances, func(r *model.Resource) bool { return !r.Managed && !r.Blocked }) {
 			list = append(list, exposure{kind: unmanaged, service: s.name})
+		}
+		if !s.monitored() {
+			list = append(list, exposure{kind: unmonitored, service: s.name})
 		}
 		if o.Placement != nil && o.Placement.Err == nil && s.managed() && !o.Placement.Served[s.name] {
 			list = append(list, exposure{kind: placeless, service: s.name})
@@ -182,5 +186,8 @@ func describe(list []exposure) (out []notice) {
 	}
 	add(unmanaged, notice{What: "Unmanaged or in maintenance, and so not recovered: " + admin.Some(names[unmanaged]),
 		Do: "When the work is done, end the maintenance of the resource or its node, or have it managed again."})
+	add(unmonitored, notice{What: "No monitor checks " + admin.Some(names[unmonitored]),
+		Does: "It would not notice a failure, and would still show the service as running.",
+		Do:   "Add one: crm configure monitor RESOURCE 10s. The promoted role needs its own: crm configure monitor RESOURCE:Promoted 9s"})
 	return out
 }

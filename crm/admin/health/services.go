@@ -92,6 +92,15 @@ func (s *service) managed() bool {
 	return slices.ContainsFunc(s.instances, func(r *model.Resource) bool { return r.Managed })
 }
 
+// monitored reports whether a recurring monitor would notice that the service fails. One without a role does not run
+// on a promoted instance.
+func (s *service) monitored() bool {
+	return slices.ContainsFunc(s.instances[0].Ops, func(op *model.Op) bool {
+		forRole := op.Role != model.RoleStopped && (!s.promoted || op.Role == model.RolePromoted)
+		return op.Name == "monitor" && op.IntervalMS > 0 && op.Enabled && forRole
+	})
+}
+
 // downServices lists the services that should run and do not. What the cluster is to leave alone is not among them.
 func (o *Outlook) downServices() []*service {
 	return slices.DeleteFunc(services(o.Cluster), func(s *service) bool { return s.up() || !s.managed() || s.leftRunning() })
