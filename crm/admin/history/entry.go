@@ -177,6 +177,13 @@ func (e *entry) unannounced(in *api.Incident, f *command.FencingRecord) *api.Inc
 	}
 	for i := range in.Steps {
 		if s := &in.Steps[i]; s.Task == api.TaskDetection && s.Node == f.Target && s.Ended.After(began) {
+			// A node that was still heard well after its fencing began went because of that, and was not lost before.
+			if f.OK && s.Began.Sub(began) > time.Second {
+				*s = api.IncidentStep{Task: api.TaskFencing, Node: f.Target, Began: began, Ended: e.Now}
+				in.Began = slices.MinFunc([]time.Time{in.Began, began}, time.Time.Compare)
+				e.touch(in)
+				return s
+			}
 			if began.Before(s.Began) {
 				began = s.Began
 			}

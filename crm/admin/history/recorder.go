@@ -168,5 +168,33 @@ func Merge(records ...[]api.Incident) []api.Incident {
 			cmp.Compare(a.Observer, b.Observer))
 	})
 	all = slices.CompactFunc(all, func(a, b api.Incident) bool { return a.ID == b.ID })
-	return all[:min(len(all), MaxIncidents)]
+	list := make([]api.Incident, 0, min(len(all), MaxIncidents))
+	for i := 0; i < len(all) && len(list) < MaxIncidents; i++ {
+		if !slices.ContainsFunc(all[i+1:], func(earlier api.Incident) bool { return includes(&earlier, &all[i]) }) {
+			list = append(list, all[i])
+		}
+	}
+	return list
+}
+
+// includes reports whether a later incident is only the end of an earlier one. A node that joins during a recovery has not
+// seen its beginning, and takes the next failure for a new incident. Two records of one failure are told from two failures
+// by their times, which for separate incidents are at least quiet apart.
+func includes(earlier, later *api.Incident) bool {
+	if earlier.Partial || earlier.Observer == later.Observer || len(later.Nodes) > 0 {
+		return false
+	}
+	found := false
+	for _, s := range later.Steps {
+		if s.Result != resultFailed {
+			continue
+		}
+		found = slices.ContainsFunc(earlier.Steps, func(e api.IncidentStep) bool {
+			return e.Result == s.Result && e.Task == s.Task && e.Resource == s.Resource && e.Node == s.Node && e.Ended.Sub(s.Ended).Abs() < quiet/2
+		})
+		if !found {
+			return false
+		}
+	}
+	return found
 }

@@ -179,6 +179,18 @@ failed Monitor pg, 0 +0 ms`},
 		}, `pg failed on b: recovered: No service was down
 failed Monitor pg, 0 +0 ms
 operation Stop web, 10 +90 ms`},
+		{"one of two nodes fences the other, which is heard until its power goes", "a", func(s *scene) {
+			s.lose(1500)
+			s.apply(1500, func(next *command.State) {
+				fenced(next, command.FencingRecord{By: "a", OK: true})
+				f := &next.Fencing[0]
+				f.Started, f.Ended = at(-18500).UnixMilli(), at(1500).UnixMilli()
+			})
+			s.run(1500, 2000, "start", "web", "a", 0)
+		}, `Node c was fenced: recovered: web was down for 2.00 s
+outage web, 18500 +2.00 s
+fencing Fence c, 0 +20.0 s
+operation Start web, 20000 +500 ms`},
 		{"a node that leaves in order makes none", "a", func(s *scene) {
 			s.run(0, 100, "stop", "web", "c", 0)
 			s.apply(200, func(next *command.State) { next.Members[2].Online = false })
@@ -223,6 +235,57 @@ func TestMerge(t *testing.T) {
 	}
 	if want := []string{"9a", "7b", "5c"}; !slices.Equal(got, want) {
 		t.Errorf("Merge() = %v, want %v", got, want)
+	}
+}
+
+// returnAndFail plays a failover after which the lost node is back, and fails to start its instance.
+func returnAndFail() api.Incident {
+	s := newScene("c")
+	s.lose(1500)
+	s.fence(1500, 2000, true)
+	s.apply(2500, func(next *command.State) { next.Members[2].Online = true })
+	s.run(2600, 3000, "promote", "pg", "b", 0)
+	s.run(3000, 3500, "start", "web", "b", 0)
+	s.run(4000, 6000, "start", "pg", "c", 1)
+	return s.recorder.Incidents(at(1e8))[0]
+}
+
+// The node that was lost sees only the end of the incident. That is no second one.
+func TestMerge_LateObserver(t *testing.T) {
+	t.Parallel()
+	whole := returnAndFail()
+	failure := func(node string, ms int) api.IncidentStep {
+		return api.IncidentStep{Task: "start", Resource: "pg", Node: node, Ended: at(ms), Result: resultFailed}
+	}
+	for name, row := range map[string]struct {
+		steps   []api.IncidentStep
+		partial bool
+		want    int
+	}{
+		"the same failure":           {steps: []api.IncidentStep{failure("c", 6040)}, want: 1},
+		"the same again later":       {steps: []api.IncidentStep{failure("c", 12000)}, want: 2},
+		"and one more":               {steps: []api.IncidentStep{failure("c", 6040), failure("a", 7000)}, want: 2},
+		"the first record has a gap": {steps: []api.IncidentStep{failure("c", 6040)}, partial: true, want: 2},
+	} {
+		whole.Partial = row.partial
+		got := Merge([]api.Incident{whole}, []api.Incident{{ID: whole.ID + 20, Observer: "c", Steps: row.steps}})
+		if len(got) != row.want || got[len(got)-1].ID != whole.ID {
+			t.Errorf("%s: Merge() has %d incidents, want %d with the failover", name, len(got), row.want)
+		}
+	}
+}
+
+// A failure after the outage must not read as its cause, nor count as a part of it.
+func TestDescribe_InOrder(t *testing.T) {
+	t.Parallel()
+	in := returnAndFail()
+	r := Describe(&in, at(1e8))
+	want := []string{"c sent its last heartbeat", "b fenced c", "c joined", "pg (promoted), web moved", "The start of pg on c failed"}
+	if !slices.EqualFunc(r.Story, want, strings.HasPrefix) {
+		t.Errorf("the story is %q, want %q", r.Story, want)
+	}
+	if !slices.Contains(r.Figures, Figure{"Operations", "900 ms"}) {
+		t.Errorf("the figures are %v, want 900 ms of operations", r.Figures)
 	}
 }
 

@@ -326,7 +326,13 @@ func figures(in *api.Incident) []Figure {
 	}
 	phase("Detection", func(s *api.IncidentStep) bool { return s.Task == api.TaskDetection })
 	phase("Fencing", func(s *api.IncidentStep) bool { return s.Task == api.TaskFencing })
-	phase("Operations", func(s *api.IncidentStep) bool { return s.Resource != "" && s.Task != "probe" && s.Task != "monitor" })
+	// What begins when all services are back, such as the start of a replica on the node that has returned, is no part of the outage.
+	afterwards := func(s *api.IncidentStep) bool {
+		return len(in.Outages) > 0 && !slices.ContainsFunc(in.Outages, func(o api.Outage) bool { return o.Ended.IsZero() || !o.Ended.Before(s.Began) })
+	}
+	phase("Operations", func(s *api.IncidentStep) bool {
+		return s.Resource != "" && s.Task != "probe" && s.Task != "monitor" && !afterwards(s)
+	})
 	list = append(list, Figure{"Services affected", strconv.Itoa(len(serviceNames(in.Outages)))})
 	if len(in.Outages) > 0 && len(stillDown(in)) == 0 {
 		list = append(list, Figure{"Longest outage", Duration(longestOutage(in))})

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,9 +14,15 @@ import (
 // toldFailures is how many failures the story tells one by one. The chart has all.
 const toldFailures = 4
 
-// story tells an incident in sentences: the causes and fencings in their order, then what became of services and nodes.
+// event is a sentence of the story, with the time at which it became true.
+type event struct {
+	at   time.Time
+	text string
+}
+
+// story tells an incident in sentences: what happened, in the order of time, and then what is left open.
 func story(in *api.Incident) []string {
-	var told []string
+	var events []event
 	failures := 0
 	for i := range in.Steps {
 		s := &in.Steps[i]
@@ -23,17 +30,29 @@ func story(in *api.Incident) []string {
 			failures++
 		}
 		if text := sentence(s); text != "" && (s.Result != resultFailed || failures <= toldFailures) {
-			told = append(told, text)
+			events = append(events, event{cmp.Or(s.Ended, s.Began), text})
 		}
+	}
+	events = append(events, recoveries(in)...)
+	for _, n := range in.Nodes {
+		if !n.Back.IsZero() {
+			text := fmt.Sprintf("%s joined the cluster again at %s, after %s.", n.Name, clock(n.Back), Duration(n.Back.Sub(in.Began)))
+			events = append(events, event{n.Back, text})
+		}
+	}
+	slices.SortStableFunc(events, func(a, b event) int { return a.at.Compare(b.at) })
+	var told []string
+	for _, e := range events {
+		told = append(told, e.text)
 	}
 	if failures > toldFailures {
 		told = append(told, fmt.Sprintf("There were %d failures in all.", failures))
 	}
-	told = append(told, outcomes(in)...)
+	if text := outcome(in); text != "" {
+		told = append(told, text)
+	}
 	for _, n := range in.Nodes {
-		if !n.Back.IsZero() {
-			told = append(told, fmt.Sprintf("%s joined the cluster again at %s, after %s.", n.Name, clock(n.Back), Duration(n.Back.Sub(in.Began))))
-		} else if !in.Partial && !in.Active && !n.Fenced {
+		if n.Back.IsZero() && !in.Partial && !in.Active && !n.Fenced {
 			told = append(told, n.Name+" has not been fenced.")
 		}
 	}
@@ -72,11 +91,8 @@ func sentence(s *api.IncidentStep) string {
 	return fmt.Sprintf("%s began to fence %s at %s. Its services start elsewhere only when that is confirmed.", s.By, s.Node, clock(s.Began))
 }
 
-// outcomes tells where services came back, and which did not.
-func outcomes(in *api.Incident) (told []string) {
-	if len(in.Outages) == 0 {
-		return []string{"No service was down."}
-	}
+// recoveries tells where services came back.
+func recoveries(in *api.Incident) (events []event) {
 	type move struct{ from, to string }
 	var moves []move
 	moved := map[move][]api.Outage{}
@@ -100,16 +116,24 @@ func outcomes(in *api.Incident) (told []string) {
 		if len(moved[m]) > 1 {
 			down = "up to " + down
 		}
-		told = append(told, fmt.Sprintf("%s %s, after an outage of %s.", admin.Some(names), what, down))
+		last := moved[m][len(moved[m])-1].Ended
+		events = append(events, event{last, fmt.Sprintf("%s %s, after an outage of %s.", admin.Some(names), what, down)})
 	}
+	return events
+}
+
+// outcome tells which services did not come back, or that none was down. It is empty if all are back.
+func outcome(in *api.Incident) string {
 	switch down := admin.Some(serviceNames(stillDown(in))); {
+	case len(in.Outages) == 0:
+		return "No service was down."
 	case down == "":
+		return ""
 	case in.Partial:
-		told = append(told, "Not seen to come back: "+down+".")
+		return "Not seen to come back: " + down + "."
 	case in.Active:
-		told = append(told, "Still down: "+down+".")
+		return "Still down: " + down + "."
 	default:
-		told = append(told, "Did not come back: "+down+".")
+		return "Did not come back: " + down + "."
 	}
-	return told
 }
