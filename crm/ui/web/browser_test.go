@@ -232,6 +232,27 @@ func TestBrowser_Status(t *testing.T) {
 	do(t, ctx, chromedp.Evaluate("history.back()", nil), chromedp.WaitReady("#protection", chromedp.ByQuery))
 }
 
+// The reasons follow a node attribute, as they must a promotion score, although nothing else on the page changes.
+func TestBrowser_WhyFollowsAttributes(t *testing.T) {
+	base := cluster(t)
+	crm := func(args ...string) {
+		cmd := exec.Command("../../../bin/crm", args...)
+		cmd.Env = append(os.Environ(), "QUORATE_ROOT="+filepath.Join(base, "alpha"))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("crm %v: %v: %s", args, err, out)
+		}
+	}
+	crm("configure", "location", "likes-sun", "web4", "rule", "77:", "weather", "eq", "sun")
+	defer crm("configure", "delete", "likes-sun")
+	ctx := browse(t, serve(t, socket(base, "alpha")))
+	visit(t, ctx, "/service/web4", "#why")
+	waitText(t, ctx, "#why", "web4 is wanted on")
+	on := nodeOf(t, ctx, "web4")
+	crm("node", "status-attr", on, "set", "weather", "sun")
+	defer crm("node", "status-attr", on, "delete", "weather")
+	waitText(t, ctx, "#why", "+77")
+}
+
 func TestBrowser_Service(t *testing.T) {
 	ctx := browse(t, serve(t, socket(cluster(t), "alpha")))
 	visit(t, ctx, "/service/web2", `.graph [aria-label="web2 starts after and runs with web1."]`)

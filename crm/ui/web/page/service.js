@@ -49,12 +49,12 @@ function pin(p) {
     orderButton(order(p.resource, `Remove ${what}`, 'clear', { verb: `Remove the ${what} of ${p.resource}`, node: p.node })));
 }
 
-function why(id, status, running, question) {
+function why(id, status, question) {
   const choose = (name, label, options) => h('select', { id: name, 'aria-label': label, onchange: e => { question[name] = e.target.value; live.redraw(); } },
     h('option', { value: '' }, `${label} …`), options.map(text => h('option', text)));
   const names = status.nodes.map(n => n.name);
   const query = new URLSearchParams({ resource: id, ...question });
-  const answer = load(`/api/why?${query}`, [live.view.revision, running, status.failures?.length, status.nodes.map(n => n.state)]);
+  const answer = load(`/api/why?${query}`, live.view.index); // promotion scores and other attributes count too
   return card('Why is it here?',
     h('div.tools', choose('node', 'Why not on', names), choose('if', 'What if', names.flatMap(n => [`node ${n} lost`, `node ${n} standby`]))),
     h('div.body.why', { id: 'why', 'aria-live': 'polite' },
@@ -107,7 +107,7 @@ export default function view(root, id) {
             failureList(failures), about.data && failCounts(about.data.fail_counts)),
           resource.kind && card(resource.kind === 'group' ? 'Members' : 'Instances', null, serviceTable([top], status, known)),
           card('Dependencies', null, loaded(about, data => dependencyGraph(data.graph, status))),
-          !statusOnly && why(id, status, running, question),
+          !statusOnly && why(id, status, question),
           card('History', null, h('div', { id: 'happened' }, loaded(moments(only), list => timeline(list.slice(0, 12)))))),
         h('div.stack.side',
           own.data && inside.length < 2 && [settings('Parameters', own.data.parameters, 'None is set.'),
