@@ -113,7 +113,7 @@ func printDrill(s *Shell, r *drill.Result) {
 		case v.Worst > 0:
 			away = fmt.Sprintf("at most %v", milliseconds(v.Worst).Round(100*time.Millisecond))
 			if v.Recorded {
-				away += fmt.Sprintf(" (%v with operations as recorded)", milliseconds(v.Milliseconds).Round(100*time.Millisecond))
+				away += fmt.Sprintf(" (%v with operations as recorded and fencing at its timeout)", milliseconds(v.Milliseconds).Round(100*time.Millisecond))
 			}
 		}
 		rows = append(rows, []string{v.Resource, strings.Join(v.Before, ", "), orNone(strings.Join(v.After, ", ")), away})
