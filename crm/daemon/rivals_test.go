@@ -31,7 +31,7 @@ func TestRivals_Warning(t *testing.T) {
 		{"it leaves", 3 * time.Minute, syscall.ECONNREFUSED, false},
 	} {
 		r.answered(m, step.err, began.Add(step.at))
-		if got := strings.Contains(r.warning(), "removed b"); got != step.want {
+		if got := strings.Contains(r.warning(), "b was removed"); got != step.want {
 			t.Errorf("%s: warning() = %q, want one: %v", step.name, r.warning(), step.want)
 		}
 	}

@@ -86,6 +86,7 @@ func (c *checker) process(p *process) {
 		}
 		c.handedOut(p, s)
 		c.refusedStart(p, s)
+		p.noteLeaving(s)
 		p.index = s.Index
 		c.compare(p, s)
 		sum := summary(s)

@@ -98,21 +98,23 @@ func (o *operator) cancel(name string) {
 
 // stopCluster stops all nodes that are online. Each is started again some seconds after it has left.
 func (w *world) stopCluster() {
-	asked := false
 	w.tell("operator: stops the cluster")
+	asked := false
 	w.operator.do("stop of the cluster", func(s *command.State) *command.Entry {
 		if asked {
 			return nil
 		}
 		asked = true
-		e := command.StopAll(s)
-		for _, f := range e.Nodes.Facts {
-			if p := w.machineByName(f.Name).proc; p != nil && uint64(p.inc) == f.Incarnation {
-				p.leaving = true
-			}
-		}
-		return e
+		return command.StopAll(s)
 	}, nil)
+}
+
+// noteLeaving finds out that a process leaves because the log has asked it to.
+func (p *process) noteLeaving(s *command.State) {
+	if member := s.Member(p.m.name); member != nil && member.Incarnation == uint64(p.inc) {
+		_, asked := cib.Value(s.Document.Status.Node(p.m.name).Attributes, "shutdown")
+		p.leaving = p.leaving || asked
+	}
 }
 
 // renameNodeJob names the requests of renameNode.
