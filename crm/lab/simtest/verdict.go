@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -67,11 +68,20 @@ func (c *checker) longDown() (down string) {
 	w := c.w
 	for _, name := range exclusives {
 		switch {
-		case w.provided(name) || c.provided[name] == 0, name == stoppedResource && w.operator.stopped:
+		case w.provided(name) || c.provided[name] == 0, w.stoppedOnPurpose(name):
 			c.provided[name] = w.now
 		case w.now > c.provided[name]+verdictDelay+paceOfWrite*w.recentPace():
 			down = name
 		}
 	}
 	return down
+}
+
+// stoppedOnPurpose reports whether the newest configuration has the target role Stopped for a primitive.
+func (w *world) stoppedOnPurpose(id string) bool {
+	s := w.newestState()
+	return s != nil && slices.ContainsFunc(s.Document.Config.Resources, func(r *cib.Resource) bool {
+		role, _ := cib.Value(r.Meta, "target-role")
+		return r.ID == id && role == "Stopped"
+	})
 }

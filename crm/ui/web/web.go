@@ -273,7 +273,7 @@ func (s *Server) Handler() http.Handler {
 			http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: id, Path: "/", HttpOnly: true, Secure: s.secure, SameSite: http.SameSiteStrictMode, MaxAge: int(sessionTime.Seconds())})
 			// Not a redirect: a browser that came from elsewhere would not send a strict cookie along.
 			h.Set("Content-Type", "text/html; charset=utf-8")
-			io.WriteString(w, "<!doctype html><meta http-equiv=refresh content=\"0;url=/\"><link rel=icon href=data:,><title>Quorate</title><a href=\"/\">Continue</a>")
+			_, _ = io.WriteString(w, "<!doctype html><meta http-equiv=refresh content=\"0;url=/\"><link rel=icon href=data:,><title>Quorate</title><a href=\"/\">Continue</a>")
 		case !s.known(r):
 			http.Error(w, "Open the link that \"crm web\" printed.", http.StatusUnauthorized)
 		case r.Method != http.MethodGet && (r.Header.Get("X-Quorate") != "1" || !sameOrigin(r)):
