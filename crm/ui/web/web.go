@@ -229,7 +229,7 @@ func (s *Server) Handler() http.Handler {
 		panic(err)
 	}
 	mux := http.NewServeMux()
-	static := http.FileServerFS(files)
+	static := staticFiles(files)
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
 		defer s.views.join()()
 		static.ServeHTTP(w, r)

@@ -97,7 +97,12 @@ func TestRun_MetricsOnly(t *testing.T) {
 		served <- Run(ctx, Config{Daemon: Daemon{Client: client.New(filepath.Join(t.TempDir(), "none"))}, Listen: "127.0.0.1:0", MetricsOnly: true, Out: w})
 		_ = w.Close()
 	}()
-	defer func() { cancel(); _ = <-served }()
+	defer func() {
+		cancel()
+		if err := <-served; err != nil {
+			t.Error(err)
+		}
+	}()
 	origin := strings.TrimSuffix(printed(t, r), "/metrics")
 	for path, want := range map[string]int{"/metrics": http.StatusOK, "/": http.StatusNotFound, "/login": http.StatusNotFound, "/api/view": http.StatusNotFound} {
 		reply, err := http.Get(origin + path)

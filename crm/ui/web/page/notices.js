@@ -29,7 +29,9 @@ function notice(n, i) {
   ].filter(Boolean);
   const head = [h(`strong.level.${level.tone}`, icon(level.tone), level.text), h('span', n.what)];
   if (!n.does && !n.do && !actions.length) return h('div.notice', { 'data-key': n.what }, h('div.summary', head));
-  return h('details.notice', { open: i < UNFOLDED, 'data-key': n.what }, h('summary', head),
+  // The page keeps what a reader has folded. A notice that moves up gets another key, so that it is unfolded then.
+  const open = i < UNFOLDED;
+  return h('details.notice', { open, 'data-key': `${open} ${n.what}` }, h('summary', head),
     h('div.advice', h('dl', advice('The cluster', n.does), advice('You', n.do)), actions.length > 0 && h('div.tools', actions)));
 }
 
