@@ -12,18 +12,15 @@ func TestCrossCheck(t *testing.T) {
 	t.Parallel()
 	st := &command.State{Members: []command.Member{{Name: "a", NodeID: 1}, {Name: "c", NodeID: 3}, {Name: "old", NodeID: 2, Removed: true}},
 		AuditHeads: map[string]command.AuditHead{"c": {Seq: 257}}}
-	upTo := func(keeper string, seq uint64) audit.Answer {
-		return audit.Answer{Node: "c", Keeper: keeper, Report: &audit.Report{Last: audit.Head{Seq: seq}}}
-	}
 	for _, row := range []struct {
 		name string
 		list []audit.Answer
 		want bool
 	}{
-		{"no copy reaches the head", []audit.Answer{upTo("a", 200), upTo("b", 210)}, true},
-		{"one does", []audit.Answer{upTo("a", 200), upTo("b", 272)}, false},
-		{"the node answers", []audit.Answer{upTo("", 272), upTo("a", 200)}, false},
-		{"a keeper has recorded a contradiction", []audit.Answer{upTo("", 272), {Node: "a", Report: &audit.Report{Lost: map[uint16]string{3: "record 258"}}}}, true},
+		{"no copy reaches the head", []audit.Answer{upTo("c", "a", 200), upTo("c", "b", 210)}, true},
+		{"one does", []audit.Answer{upTo("c", "a", 200), upTo("c", "b", 272)}, false},
+		{"the node answers", []audit.Answer{upTo("c", "", 272), upTo("c", "a", 200)}, false},
+		{"a keeper has recorded a contradiction", []audit.Answer{upTo("c", "", 272), {Node: "a", Report: &audit.Report{Lost: map[uint16]string{3: "record 258"}}}}, true},
 	} {
 		if got := slices.ContainsFunc(CrossCheck(st, row.list), func(a audit.Answer) bool { return a.Bad != "" }); got != row.want {
 			t.Errorf("%s: fails = %v, want %v", row.name, got, row.want)
