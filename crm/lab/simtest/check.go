@@ -48,6 +48,8 @@ type checker struct {
 	fences  int  // seen so far
 	// provided is when each exclusive service was last seen to work.
 	provided map[string]time.Duration
+	// ledAt is when the newest leader began to act.
+	ledAt time.Duration
 }
 
 // stateSummary is what two states of one index must share. The whole is compared when the cluster is at rest.
@@ -112,7 +114,7 @@ func (c *checker) process(p *process) {
 	}
 	role := p.n.Role()
 	if role.Acting && role.Term != p.led {
-		p.led = role.Term
+		p.led, c.ledAt = role.Term, w.now
 		if other, known := c.acting[role.Term]; known && other != p.m.name {
 			w.violate("I6", "%s and %s both lead term %d", other, p.m.name, role.Term)
 		} else if !known {

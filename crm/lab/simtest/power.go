@@ -212,9 +212,15 @@ const bootTime = 20 * time.Second
 // early checks that nobody fences a machine for not being there yet after all have lost their power: it has nothing to lose but its boot.
 func (s *powerSwitch) early(m *machine, target string) {
 	w := s.w
-	if st := m.proc.n.State().Document.Status.Node(target); st != nil {
-		if _, ordered := cib.Value(st.Attributes, "terminate"); ordered {
-			return // the administrator has asked for it
+	state := m.proc.n.State()
+	if st := state.Document.Status.Node(target); st != nil {
+		_, ordered := cib.Value(st.Attributes, "terminate")
+		failed := slices.ContainsFunc(st.History, func(h cib.ResourceHistory) bool {
+			last := command.LastChange(&h)
+			return last != nil && last.Operation == "stop" && last.RC != int(agents.RCOK)
+		})
+		if ordered || failed {
+			return // it was to be fenced before, and not for being late
 		}
 	}
 	if t := w.machineByName(target); w.blackAt != 0 && w.now < w.blackAt+bootTime && t != nil && t.lives == t.livesDark {

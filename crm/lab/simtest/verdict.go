@@ -15,6 +15,10 @@ import (
 // verdictDelay is how long a fault may go unnoticed: the dead time, a monitor's interval, and an election.
 const verdictDelay = 8 * time.Second
 
+// silentDelay is how long a new leader takes to notice a node whose heartbeats come although it takes no part in the log:
+// the limit member-silent, and the time to record it.
+const silentDelay = 7 * time.Second
+
 // verdict is what a process says of the cluster after a leader has confirmed its state.
 func (p *process) verdict() *api.Verdict {
 	name := p.m.name
@@ -55,6 +59,9 @@ func (c *checker) verdict() {
 			if r.Err != nil || down == "" || !configured(down) && !configured(renamedSolo) {
 				return
 			}
+			if w.now < c.ledAt+silentDelay && slices.ContainsFunc(w.machines, func(m *machine) bool { return m.mute || m.refused }) {
+				return
+			}
 			w.hit("verdict judged")
 			if v := p.verdict(); v != nil && v.Health == api.Healthy {
 				w.violate("I23", "%s has been down for %v, and the verdict is %+v", down, w.now-c.provided[down], *v)
@@ -77,10 +84,18 @@ func (c *checker) longDown() (down string) {
 	return down
 }
 
-// stoppedOnPurpose reports whether the newest configuration has the target role Stopped for a primitive.
+// stoppedOnPurpose reports whether a primitive has the target role Stopped, or the administrator's order to start it is still on its way.
+// Scripts that make it depend on a ticket judge it themselves.
 func (w *world) stoppedOnPurpose(id string) bool {
+	if id == stoppedResource && w.operator.stopped {
+		return true
+	}
 	s := w.newestState()
-	return s != nil && slices.ContainsFunc(s.Document.Config.Resources, func(r *cib.Resource) bool {
+	if s == nil {
+		return false
+	}
+	needsTicket := func(c cib.Constraint) bool { return c.Kind == cib.Ticket && c.Resource == id }
+	return slices.ContainsFunc(s.Document.Config.Constraints, needsTicket) || slices.ContainsFunc(s.Document.Config.Resources, func(r *cib.Resource) bool {
 		role, _ := cib.Value(r.Meta, "target-role")
 		return r.ID == id && role == "Stopped"
 	})
