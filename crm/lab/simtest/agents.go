@@ -23,7 +23,8 @@ type service struct {
 	// unseen says that no monitor finds the service yet, unseenRole that none finds it promoted yet: another program is at work on it.
 	unseen, unseenRole bool
 
-	stopFailed bool // a stop has failed: only fencing ends it
+	stopFailed  bool // a stop has failed: only fencing ends it
+	startFailed bool // the last start has failed, and no stop has followed
 }
 
 // run is one operation of an agent that the runner carries out.
@@ -235,7 +236,7 @@ func (m *machine) run(p *process, req agents.Request) {
 	case agents.OpStart:
 		took = w.between(20*time.Millisecond, max(w.slowest, 800*time.Millisecond))
 		w.checks.startAccepted(p, req)
-		if s.noStart {
+		if s.startFailed = s.noStart; s.noStart {
 			// It fails before it touched anything.
 			s.noStart, ok = false, agents.RCGeneric
 			break
@@ -288,7 +289,7 @@ func (m *machine) run(p *process, req agents.Request) {
 			}
 		}
 	case agents.OpStop:
-		s.settled = false
+		s.settled, s.startFailed = false, false
 		s.stops++
 		if s.noStop {
 			s.noStop, s.stopFailed, ok = false, true, agents.RCGeneric

@@ -124,7 +124,7 @@ func (o *operations) monitored(m *machine, req *agents.Request, rc agents.ExitCo
 	if text := req.Meta["op_target_rc"]; text != "" {
 		want, _ = strconv.Atoi(text)
 	}
-	if s := m.services[serviceOf(req.Resource)]; int(rc) != want && s != nil && !s.broken && !s.stopFailed {
+	if s := m.services[serviceOf(req.Resource)]; int(rc) != want && s != nil && !s.broken && !s.stopFailed && !s.startFailed {
 		o.w.violate("I14", "a monitor of %s on %s every %v expects %d and finds %v, though the service is well", req.Resource, m.name, req.Interval, want, rc)
 	}
 }
