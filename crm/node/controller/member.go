@@ -47,7 +47,7 @@ type Member struct {
 	soloNext   time.Duration // and the next one
 	soloNumber int
 	soloRuns   map[command.ActionID]command.Pending
-	fences     map[command.ActionID]command.Pending // that this node decided on by itself, without a result
+	fences     map[command.ActionID]localFencing // that this node decided on by itself, without a result
 	arrivals   arrivals
 	quiet      bool          // alone, and nothing ran or was left to stop when it last looked
 	leftover   []string      // see Leftover
@@ -73,7 +73,7 @@ type Member struct {
 
 // NewMember makes the member part of a node at now (monotonic).
 func NewMember(cfg MemberConfig, now time.Duration) *Member {
-	return &Member{cfg: cfg, taken: map[command.ActionID]bool{}, soloRuns: map[command.ActionID]command.Pending{}, fences: map[command.ActionID]command.Pending{}, lastLeader: now,
+	return &Member{cfg: cfg, taken: map[command.ActionID]bool{}, soloRuns: map[command.ActionID]command.Pending{}, fences: map[command.ActionID]localFencing{}, lastLeader: now,
 		notices: sentNotifications{}, answers: map[command.ActionID]PeerNotice{}}
 }
 
@@ -302,9 +302,10 @@ func (m *Member) Finished(id command.ActionID, r command.Result) {
 			return
 		}
 	}
-	if p, own := m.fences[id]; own {
+	if f, own := m.fences[id]; own {
 		delete(m.fences, id)
-		r.Local = &p
+		p := f.action
+		r.Local, r.Notifications = &p, f.notifications
 		// Of those that failed the last one is enough: there may be many until somebody can be told.
 		m.dropped = true
 		m.outbox = slices.DeleteFunc(m.outbox, func(q command.Result) bool {
@@ -312,6 +313,12 @@ func (m *Member) Finished(id command.ActionID, r command.Result) {
 		})
 	}
 	m.outbox = append(m.outbox, r)
+}
+
+// localFencing is a fencing that this node has decided on by itself, with the notifications that instances here are to get if it succeeds.
+type localFencing struct {
+	action        command.Pending
+	notifications []command.Notification
 }
 
 // Fence asks for a decision on the fencing of the other one of two voters, on which the log cannot decide for want of a
@@ -356,7 +363,13 @@ func (m *Member) Fenced(target string, q *Question, a *Answer, wall time.Time) (
 			break
 		}
 	}
-	return m.ownFencing(p, target, q.State.Member(target).Incarnation, wall), nil
+	p = m.ownFencing(p, target, q.State.Member(target).Incarnation, wall)
+	if q.State.Feature >= command.Level4 {
+		// No leader has the term 0, and no other fencing has this number.
+		unsent := unsentNotifications{progress: a.progress, transition: p.ID.Transition + uint64(p.ID.Action)}
+		m.fences[p.ID] = localFencing{action: p, notifications: unsent.ofFencing(target)}
+	}
+	return p, nil
 }
 
 // ConfirmDown records, as Fence and Finished would, that a node is off by the word of an administrator.
@@ -376,7 +389,7 @@ func (m *Member) ownFencing(p command.Pending, target string, incarnation uint64
 	if p.Reason == "" && p.Actor == "" {
 		p.Reason = "one of two voters is gone, the other continues when it is off"
 	}
-	m.fences[p.ID] = p
+	m.fences[p.ID] = localFencing{action: p}
 	return p
 }
 

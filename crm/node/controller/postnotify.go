@@ -14,7 +14,7 @@ import (
 // The notifications after a start, stop, promote or demote belong to the transition that has the operation. They would be lost with its
 // leader, or when it is overtaken between the operations of two instances. So the dispatch of the operation records them in the state
 // (command.Notification), and each leader sends those that no transition of its own is about to send. Nothing that is related changes
-// before the instances have answered.
+// before the instances have answered. A fencing stands for operations too, and has the notifications before and after them recorded.
 
 // notifyPrefix begins the attributes of a notification.
 const notifyPrefix = "CRM_meta_notify_"
@@ -55,83 +55,109 @@ func attributesOf(a *transition.Action) func(name string) string {
 	}
 }
 
-// topic is what the notifications of one clone in one graph are about.
-type topic struct{ operation, subject string }
+// topic is what the notifications of one clone in one graph are about. kind is "pre" or "post".
+type topic struct{ kind, operation, subject string }
 
-func topicOf(operation string, a *transition.Action) topic {
+func topicOf(kind, operation string, a *transition.Action) topic {
 	ids, _ := notifyLists(operation)
-	return topic{operation, attributesOf(a)(ids)}
+	return topic{kind, operation, attributesOf(a)(ids)}
 }
 
-// postNotifications are those of a transition. They are looked for when they are first needed.
-type postNotifications struct {
-	progress   *transition.Progress
-	transition uint64
-	topics     []topic // in the order of the graph
-	actions    map[topic][]*transition.Action
+// unsentNotifications are those of a transition that have not begun. They are looked for when they are first needed.
+type unsentNotifications struct {
+	progress         *transition.Progress
+	term, transition uint64
+	topics           []topic // in the order of the graph
+	actions          map[topic][]*transition.Action
 }
 
-func (n *postNotifications) find() {
-	if n.actions != nil {
+func (u *unsentNotifications) find() {
+	if u.actions != nil {
 		return
 	}
-	n.actions = map[topic][]*transition.Action{}
-	for a := range n.progress.All() {
-		if a.Kind != transition.ResourceOp || a.Task != "notify" || attributesOf(a)(notifyPrefix+"type") != "post" || a.Router != "" {
+	u.actions = map[topic][]*transition.Action{}
+	for a, state := range u.progress.All() {
+		if a.Kind != transition.ResourceOp || a.Task != "notify" || state != transition.Waiting || a.Router != "" {
 			continue
 		}
-		t := topicOf(attributesOf(a)(notifyPrefix+"operation"), a)
-		if n.actions[t] == nil {
-			n.topics = append(n.topics, t)
+		t := topicOf(attributesOf(a)(notifyPrefix+"type"), attributesOf(a)(notifyPrefix+"operation"), a)
+		if u.actions[t] == nil {
+			u.topics = append(u.topics, t)
 		}
-		n.actions[t] = append(n.actions[t], a)
+		u.actions[t] = append(u.actions[t], a)
 	}
+}
+
+// of returns the notification of a topic, with its receivers, as one that is about the instances.
+func (u *unsentNotifications) of(t topic, instances []command.Instance) command.Notification {
+	n := u.head(t, instances)
+	n.Data = map[string]string{}
+	for _, a := range u.actions[t] {
+		p := pendingOf(a)
+		for name, value := range p.Attributes {
+			if strings.HasPrefix(name, notifyPrefix) && (strings.HasSuffix(name, "_resource") || strings.HasSuffix(name, "_uname")) {
+				n.Data[name] = value
+				delete(p.Attributes, name)
+			}
+		}
+		n.To = append(n.To, p)
+	}
+	return n
+}
+
+// head is the same without receivers.
+func (u *unsentNotifications) head(t topic, instances []command.Instance) command.Notification {
+	return command.Notification{Term: u.term, Transition: u.transition, Operation: t.operation, Pre: t.kind == "pre", Subject: t.subject, Of: instances}
+}
+
+// ofFencing returns the notifications of the demotes and stops that the fencing of a node stands for, in the order in which they are sent.
+// Once it has succeeded, no decision knows of these instances any more.
+func (u *unsentNotifications) ofFencing(target string) (list []command.Notification) {
+	u.find()
+	elsewhere := func(x command.Instance) bool { return x.Node != target }
+	for _, stage := range command.FencingStages {
+		for _, t := range u.topics {
+			if t.kind+"-"+t.operation != stage {
+				continue
+			}
+			if there := slices.DeleteFunc(listed(t.operation, attributesOf(u.actions[t][0])), elsewhere); len(there) > 0 {
+				n := u.of(t, there)
+				n.Fenced = target
+				list = append(list, n)
+			}
+		}
+	}
+	return list
 }
 
 // owe adds the notifications to the dispatch that are to follow the action a, which is dispatched as p.
-func (w *walker) owe(posts *postNotifications, a *transition.Action, p *command.Pending) {
+func (w *walker) owe(unsent *unsentNotifications, a *transition.Action, p *command.Pending) {
 	switch {
 	case w.l.state.Feature < command.Level4:
 	case a.Fencing() && p.FenceOp != "on":
-		posts.find()
-		for _, t := range posts.topics {
-			there := slices.DeleteFunc(listed("stop", attributesOf(posts.actions[t][0])), func(x command.Instance) bool { return x.Node != p.Target })
-			if t.operation == "stop" && len(there) > 0 {
-				w.record(posts, t, p.Target, there)
-			}
-		}
+		w.dispatch.Notifications = append(w.dispatch.Notifications, unsent.ofFencing(p.Target)...)
 	case changes(p.Task, p.IntervalMS) && notified(p):
-		posts.find()
+		unsent.find()
 		id := a.Resource.LongID
 		if id == "" {
 			id = a.Resource.ID
 		}
-		if t := topicOf(p.Task, a); len(posts.actions[t]) > 0 {
-			w.record(posts, t, "", []command.Instance{{ID: id, Node: a.Node}})
+		if t := topicOf("post", p.Task, a); len(unsent.actions[t]) > 0 {
+			w.record(unsent, t, []command.Instance{{ID: id, Node: a.Node}})
 		}
 	}
 }
 
 // record adds instances to the notification of a topic. Its receivers are named only where the state does not have them yet.
-func (w *walker) record(posts *postNotifications, t topic, fenced string, of []command.Instance) {
-	n := command.Notification{Term: w.l.term, Transition: posts.transition, Operation: t.operation, Subject: t.subject, Fenced: fenced, Of: of}
+func (w *walker) record(unsent *unsentNotifications, t topic, of []command.Instance) {
+	n := unsent.head(t, of)
 	same := func(o command.Notification) bool { return o.Same(&n) }
 	if at := slices.IndexFunc(w.dispatch.Notifications, same); at >= 0 {
 		w.dispatch.Notifications[at].Of = append(w.dispatch.Notifications[at].Of, of...)
 		return
 	}
 	if !slices.ContainsFunc(w.l.state.Notifications, same) {
-		n.Data = map[string]string{}
-		for _, a := range posts.actions[t] {
-			p := pendingOf(a)
-			for name, value := range p.Attributes {
-				if strings.HasPrefix(name, notifyPrefix) && (strings.HasSuffix(name, "_resource") || strings.HasSuffix(name, "_uname")) {
-					n.Data[name] = value
-					delete(p.Attributes, name)
-				}
-			}
-			n.To = append(n.To, p)
-		}
+		n = unsent.of(t, of)
 	}
 	w.dispatch.Notifications = append(w.dispatch.Notifications, n)
 }
@@ -160,7 +186,7 @@ func dueNotifications(s *command.State, d *policy.Decision) (list []dueNotificat
 		due := dueNotification{Notification: n, receivers: map[command.Instance]bool{}}
 		for _, x := range n.Of {
 			due.probes = append(due.probes, probes[command.Instance{ID: familyName(x.ID), Node: x.Node}]...)
-			if roles.of(x).after(n.Operation) {
+			if role := roles.of(x); role.after(n.Operation) && (n.Fenced == "" || !role.active) {
 				due.done = append(due.done, x)
 			}
 		}
@@ -189,7 +215,9 @@ func operationsEnded(s *command.State, n *command.Notification, roles roles) boo
 			return p.Target == n.Fenced
 		}
 		m := s.Member(p.Node)
-		return p.Task == n.Operation && resources[familyName(p.Resource)] && (fencing || m != nil && m.Online)
+		// The stages of a fencing become due together, or a later one could pass an earlier one.
+		matters := p.Task == n.Operation || n.Fenced != "" && (p.Task == "demote" || p.Task == "stop")
+		return matters && resources[familyName(p.Resource)] && (fencing || m != nil && m.Online)
 	})
 }
 
@@ -214,7 +242,8 @@ func (w *walker) sendDue(ofTails bool) {
 		if ofTails && slices.ContainsFunc(to, func(p command.Pending) bool { return l.tails[owner].kept[familyName(p.Resource)] }) {
 			continue
 		}
-		if !w.all { // the next decision knows better who needs it
+		// The next decision knows better who needs it. Those of a fencing go one after the other.
+		if !w.all || due.Fenced != "" && w.awaitsEarlierStage(due) {
 			w.holdFamily(to...)
 			continue
 		}
@@ -227,6 +256,26 @@ func (w *walker) sendDue(ofTails bool) {
 			w.sendTo(due, p)
 		}
 	}
+}
+
+// awaitsEarlierStage reports whether a notification of a fencing that was recorded before this one, for the same clone, has yet to reach an
+// instance on a node that is online.
+func (w *walker) awaitsEarlierStage(due *dueNotification) bool {
+	l := w.l
+	waits := func(p command.Pending) bool {
+		m := l.state.Member(p.Node)
+		return m != nil && m.Online && l.family(p.Resource) == l.family(due.To[0].Resource)
+	}
+	for i := range l.state.Notifications {
+		n := &l.state.Notifications[i]
+		if n.Same(due.Notification) {
+			break
+		}
+		if n.Fenced == due.Fenced && slices.ContainsFunc(n.To, waits) {
+			return true
+		}
+	}
+	return false
 }
 
 // probing reports whether a probe has no result yet.
@@ -266,6 +315,9 @@ func (w *walker) sendTo(due *dueNotification, p command.Pending) {
 
 // tailOffers reports whether an overtaken transition sends the notification as soon as nothing holds it back any more.
 func (l *Leader) tailOffers(p *command.Pending) bool {
+	if notifyType(p) == "pre" {
+		return false // only those after an operation outlast their transition
+	}
 	for _, t := range l.tails {
 		for a, state := range t.progress.All() {
 			if state == transition.Waiting && a.Task == "notify" && a.Kind == transition.ResourceOp && sameAction(a, p) && t.progress.Ready(a.Number) {

@@ -97,7 +97,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 	last := false // all that can begin has begun
 	undone := w.undone()
 	search := search{l: l, p: p}
-	posts := postNotifications{progress: p, transition: number}
+	unsent := unsentNotifications{progress: p, term: l.term, transition: number}
 	present := number == l.transition
 	l.window.release(p)
 	// Where a transition takes several lots, probes and monitors that nothing waits for get the room that is left. A node that joins during a
@@ -232,7 +232,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 			l.searchedAt = l.now
 		}
 		d.Actions = append(d.Actions, pending)
-		w.owe(&posts, a, &pending)
+		w.owe(&unsent, a, &pending)
 		w.handing[pending.Node]++
 		if mutant.EarlyStart && a.Fencing() {
 			return transition.Done

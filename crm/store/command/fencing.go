@@ -109,6 +109,7 @@ func (n *State) ownFencing(r *Result, timeMS int64, out *Outcome) {
 	n.fencedAs(rec)
 	if rec.OK && !rec.Late {
 		n.down(p.Target, timeMS, out)
+		n.addNotifications(r.Notifications)
 	}
 	out.DecisionNeeded = true
 }
