@@ -150,65 +150,54 @@ func dirFlag() cli.Flag {
 	return &cli.StringFlag{Name: "dir", Value: "/var/tmp", Usage: "folder on a real disk for the machines' state"}
 }
 
-// isolated goes on only in namespaces of the lab's own; it says why when the lab cannot run here.
-func isolated() error {
+// inLab does a job in namespaces of the lab's own, until it ends or is interrupted. bin is the folder of the programs.
+// Where the lab cannot run, it says why and ends the program.
+func inLab(job func(ctx context.Context, bin string) error) error {
 	if why := lab.Needs(); why != "" {
 		fmt.Println("skipped:", why)
 		os.Exit(0)
 	}
 	inside, code, err := lab.Isolated()
-	if err == nil && !inside {
+	if err != nil {
+		return err
+	}
+	if !inside {
 		os.Exit(code)
 	}
-	return err
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	return job(ctx, filepath.Dir(self))
 }
 
 func run(c *cli.Context) error {
-	if err := isolated(); err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	return lab.Run(ctx, lab.RunConfig{Bin: filepath.Dir(self), Dir: c.String("dir"), Nodes: c.Int("nodes"), Profile: c.String("timing"),
-		Hold: c.Duration("hold"), Seed: c.Uint64("seed"), Cases: c.Args().Slice(), Full: c.Bool("full"), Keep: c.Bool("keep"), Out: os.Stdout})
+	return inLab(func(ctx context.Context, bin string) error {
+		return lab.Run(ctx, lab.RunConfig{Bin: bin, Dir: c.String("dir"), Nodes: c.Int("nodes"), Profile: c.String("timing"),
+			Hold: c.Duration("hold"), Seed: c.Uint64("seed"), Cases: c.Args().Slice(), Full: c.Bool("full"), Keep: c.Bool("keep"), Out: os.Stdout})
+	})
 }
 
 func all(c *cli.Context) error {
-	if err := isolated(); err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	return lab.RunAll(ctx, lab.AllConfig{Sizes: c.IntSlice("nodes"), Seeds: c.Int("seeds"), Skip: c.Int("first-seed") - 1, Results: c.String("results"), RunConfig: lab.RunConfig{Bin: filepath.Dir(self),
-		Dir: c.String("dir"), Profile: c.String("timing"), Hold: c.Duration("hold"), Cases: c.Args().Slice(), Out: os.Stdout}})
+	return inLab(func(ctx context.Context, bin string) error {
+		return lab.RunAll(ctx, lab.AllConfig{Sizes: c.IntSlice("nodes"), Seeds: c.Int("seeds"), Skip: c.Int("first-seed") - 1, Results: c.String("results"), RunConfig: lab.RunConfig{Bin: bin,
+			Dir: c.String("dir"), Profile: c.String("timing"), Hold: c.Duration("hold"), Cases: c.Args().Slice(), Out: os.Stdout}})
+	})
 }
 
 func measure(c *cli.Context) error {
-	if err := isolated(); err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	release := c.String("release")
-	if release != "" {
-		if release, err = filepath.Abs(release); err != nil {
-			return err
+	return inLab(func(ctx context.Context, bin string) (err error) {
+		release := c.String("release")
+		if release != "" {
+			if release, err = filepath.Abs(release); err != nil {
+				return err
+			}
 		}
-	}
-	return lab.Measure(ctx, lab.MeasureConfig{Release: release, Times: c.Int("times"), Peer: c.Bool("peer"), Soak: c.Duration("soak"), Document: c.String("document"), RunConfig: lab.RunConfig{Bin: filepath.Dir(self),
-		Dir: c.String("dir"), Nodes: c.Int("nodes"), Profile: c.String("timing"), Cases: c.Args().Slice(), Out: os.Stdout}})
+		return lab.Measure(ctx, lab.MeasureConfig{Release: release, Times: c.Int("times"), Peer: c.Bool("peer"), Soak: c.Duration("soak"), Document: c.String("document"), RunConfig: lab.RunConfig{Bin: bin,
+			Dir: c.String("dir"), Nodes: c.Int("nodes"), Profile: c.String("timing"), Cases: c.Args().Slice(), Out: os.Stdout}})
+	})
 }
 
 func demoConfig(c *cli.Context) (lab.DemoConfig, error) {

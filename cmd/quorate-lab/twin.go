@@ -3,10 +3,7 @@ package main
 import (
 	"context"
 	"os"
-	"os/signal"
-	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/urfave/cli/v2"
 
@@ -26,6 +23,7 @@ func twinCommand() *cli.Command {
 			&cli.IntFlag{Name: "tries", Value: 3, Usage: "how often Pacemaker, whose runs vary, plays a scenario that differs"},
 			&cli.StringFlag{Name: "results", Value: "bin/twin", Usage: "folder of the recordings; those of the same programs are used again"},
 			&cli.BoolFlag{Name: "keep", Usage: "keep the machines' state and logs"},
+			&cli.BoolFlag{Name: "peer-only", Usage: "only record Pacemaker's first run, for later comparisons"},
 		},
 		Action: runTwin,
 	}
@@ -36,17 +34,10 @@ func runTwin(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := isolated(); err != nil {
-		return err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	return lab.RunTwin(ctx, lab.TwinConfig{
-		Scenarios: scenarios, Bin: filepath.Dir(self), Dir: c.String("dir"), Results: c.String("results"),
-		Jobs: c.Int("jobs"), Tries: c.Int("tries"), Keep: c.Bool("keep"), Out: os.Stdout,
+	return inLab(func(ctx context.Context, bin string) error {
+		return lab.RunTwin(ctx, lab.TwinConfig{
+			Scenarios: scenarios, Bin: bin, Dir: c.String("dir"), Results: c.String("results"), Jobs: c.Int("jobs"),
+			Tries: c.Int("tries"), Keep: c.Bool("keep"), PeerOnly: c.Bool("peer-only"), Out: os.Stdout,
+		})
 	})
 }

@@ -63,7 +63,7 @@ func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 		if err != nil {
 			return err
 		}
-		if _, calls := twin.Ticks(since); calls == 0 {
+		if _, calls := p.ticks(since); calls == 0 {
 			outcome.Monitors, outcome.Status, outcome.Quorate = monitors, status.Facts, status.Quorate
 			return nil
 		}
@@ -83,7 +83,7 @@ func (p *player) watch(ctx context.Context, from int, quiet time.Duration) ([]st
 		if err != nil {
 			return nil, err
 		}
-		ticks, calls := twin.Ticks(log)
+		ticks, calls := p.ticks(log)
 		unfinished := slices.Contains(slices.Collect(maps.Values(ticks)), 1)
 		switch took := p.waited - began; {
 		case calls > 0 || unfinished && took > 3*quiet:
@@ -92,6 +92,15 @@ func (p *player) watch(ctx context.Context, from int, quiet time.Duration) ([]st
 			return slices.Sorted(maps.Keys(ticks)), nil
 		}
 	}
+}
+
+// ticks is twin.Ticks for a cluster that is to come to rest. Without quorum Quorate repeats some probes for ever, so they
+// do not count then. They are recorded and compared like all calls.
+func (p *player) ticks(log string) (ticks map[string]int, calls int) {
+	if !p.expectsQuorum() {
+		log = twin.WithoutProbes(log)
+	}
+	return twin.Ticks(log)
 }
 
 // awaitMonitors waits until each of the monitors has run once more.

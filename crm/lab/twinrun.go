@@ -26,7 +26,9 @@ type TwinConfig struct {
 	Jobs    int  // scenarios that run side by side
 	Tries   int  // how often Pacemaker plays a scenario at most while differences are unexplained
 	Keep    bool // keep the machines' state and logs
-	Out     io.Writer
+	// PeerOnly has the scenarios played on Pacemaker alone, for later comparisons.
+	PeerOnly bool
+	Out      io.Writer
 
 	release  string            // of Pacemaker, as our tools are to announce it
 	programs map[string]string // what identifies the programs of each stack
@@ -88,6 +90,10 @@ func (cfg *TwinConfig) identify() error {
 // compare records a scenario on both stacks at once. Only Pacemaker gets further tries: each run of Quorate counts.
 func (cfg *TwinConfig) compare(ctx context.Context, s *twin.Scenario) (twin.Result, error) {
 	if err := os.WriteFile(filepath.Join(cfg.Results, s.Name+".txt"), []byte(s.Text), 0o644); err != nil {
+		return twin.Result{}, err
+	}
+	if cfg.PeerOnly {
+		_, err := cfg.recording(ctx, s, stackPacemaker, 1)
 		return twin.Result{}, err
 	}
 	ours := sync.OnceValues(func() (twin.Recording, error) { return cfg.recording(ctx, s, stackQuorate, 1) })

@@ -91,7 +91,7 @@ func Compare(s *Scenario, theirs []Recording, ours Recording) Result {
 			if step >= len(run) {
 				continue
 			}
-			pair := &stepPair{scenario: s, step: step, theirs: &run[step], ours: &ours[step]}
+			pair := &stepPair{scenario: s, step: step, theirs: &run[step], ours: &ours[step], earlier: ours[:step]}
 			found := pair.compare()
 			if !compared || len(unexplained(found)) < len(unexplained(best)) {
 				best, compared = found, true
@@ -113,7 +113,8 @@ func Compare(s *Scenario, theirs []Recording, ours Recording) Result {
 
 // parts reports whether the clusters are in different states after the difference, so that later steps mean nothing.
 func parts(d Difference) bool {
-	return d.Kind == KindRest || d.Kind == KindFenced || d.Kind == KindPlacement || d.Kind == KindStatus && d.Intended == renamedName
+	return d.Kind == KindRest || d.Kind == KindFenced || d.Kind == KindPlacement || d.Kind == KindStatus && d.Intended == renamedName ||
+		d.Intended == demotedName
 }
 
 // stepPair is one step on both stacks.
@@ -121,6 +122,7 @@ type stepPair struct {
 	scenario     *Scenario
 	step         int
 	theirs, ours *Outcome
+	earlier      Recording // Quorate's outcomes of the steps before
 	found        []Difference
 }
 

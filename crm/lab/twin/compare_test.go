@@ -98,6 +98,23 @@ func TestCompare_SeveralRunsOfPacemaker(t *testing.T) {
 	}
 }
 
+// Further probes are intended only for a resource that may migrate, without quorum, and if they find nothing.
+func TestCompare_ProbesForALiveMigration(t *testing.T) {
+	t.Parallel()
+	s := mustParse(t, strings.Replace(failover, "service=app", "service=app meta allow-migrate=true", 1))
+	for _, row := range []struct {
+		resource, result string
+		quorate, want    bool
+	}{{"app", "7", false, true}, {"app", "7", true, false}, {"app", "0", false, false}, {"mail", "7", false, false}} {
+		theirs, ours := run(), run()
+		ours[0].Quorate, ours[1].Quorate = true, row.quorate
+		ours[1].Calls = append(ours[1].Calls, Call{Node: "n2", Resource: row.resource, Operation: "probe", Result: row.result})
+		if got := len(Compare(s, []Recording{theirs}, ours).Unexplained()) == 0; got != row.want {
+			t.Errorf("%+v: the probe is intended: %v", row, got)
+		}
+	}
+}
+
 func TestSummary_AControlMustDiffer(t *testing.T) {
 	t.Parallel()
 	s, ours := mustParse(t, "differs placement\n"+failover), run()

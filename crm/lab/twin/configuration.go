@@ -88,3 +88,13 @@ func orderedPairs(config *cib.Configuration) map[[2]string]bool {
 	}
 	return pairs
 }
+
+// migrating finds the primitives outside of groups and clones that have allow-migrate.
+func migrating(config *cib.Configuration) map[string]bool {
+	found := map[string]bool{}
+	for _, r := range config.Resources {
+		value, _ := cib.Value(r.Meta, "allow-migrate")
+		found[r.ID] = cib.IsTrue(value)
+	}
+	return found
+}

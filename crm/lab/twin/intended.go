@@ -29,10 +29,16 @@ var intended = []struct {
 	{"cleanup probes what a probe found", cleanupProbes},
 	{"the monitor after on-fail=demote", monitorAfterDemote},
 	{"lists of a transition that continues", sameInstancesNow},
-	{"notifications after a fencing", onlyStopAfterFencing},
+	{"notifications after a fencing", notifiedAfterFencing},
 	{"without quorum", withoutQuorum},
+	{"lists without quorum", listsWithoutQuorum},
+	{"probes for a live migration", probesForArrival},
 	{renamedName, renamed},
+	{"a rename in maintenance", renamedInMaintenance},
 	{"a stop has the attributes of its start", stopAsStarted},
+	{"parameters of the running service", parametersAsStarted},
+	{demotedName, redefinedAfterDemote},
+	{"the stop of a deleted resource", stopOfDeleted},
 	{"a restart stays on its node", restartInPlace},
 	{"a fence device stays started", deviceStaysStarted},
 }
@@ -100,12 +106,6 @@ func monitorAfterDemote(p *stepPair, d Difference) bool {
 		slices.ContainsFunc(p.ours.Calls, func(c Call) bool { return c.Result == "9" && d.Ours == c.Node+" "+c.Resource+" "+c.Operation })
 }
 
-// onlyStopAfterFencing matches the two notifications between the demote and the stop of an instance on a fenced node.
-func onlyStopAfterFencing(p *stepPair, d Difference) bool {
-	return d.Kind == KindCalls && len(fenced(p.ours)) > 0 &&
-		strings.Replace(d.Theirs, "notify-post-demote notify-pre-stop notify-post-stop", "notify-post-stop", 1) == d.Ours
-}
-
 // withoutQuorum matches the last known status, and what follows from a stop that Pacemaker does not make.
 func withoutQuorum(p *stepPair, d Difference) bool {
 	if p.ours.Quorate || p.theirs.Quorate || len(p.ours.Services) > 0 || len(p.ours.Status) == 0 {
@@ -113,6 +113,29 @@ func withoutQuorum(p *stepPair, d Difference) bool {
 	}
 	return d.Kind == KindStatus ||
 		len(p.theirs.Services) > 0 && slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors}, d.Kind)
+}
+
+// probesForArrival matches further probes that find nothing, of a resource that may migrate, in a step in which the
+// cluster has been without quorum: at its beginning, at its end, or while one of two nodes fenced the other.
+func probesForArrival(p *stepPair, d Difference) bool {
+	resource, _, _ := strings.Cut(d.Subject, " ")
+	lackedQuorum := !p.ours.Quorate || p.step > 0 && !p.earlier[p.step-1].Quorate || p.scenario.Nodes == 2 && len(fenced(p.ours)) > 0
+	// The step may end while one of them runs.
+	nothingFound := func(call string) bool { return call == "probe=7" || call == "probe=" }
+	return d.Kind == KindCalls && lackedQuorum && p.scenario.migrates[resource] && addsOnly(d, nothingFound)
+}
+
+// addsOnly reports whether Quorate has made Pacemaker's calls in their order, and all its further ones are allowed.
+func addsOnly(d Difference, allowed func(call string) bool) bool {
+	theirs := strings.Fields(d.Theirs)
+	for call := range strings.FieldsSeq(d.Ours) {
+		if len(theirs) > 0 && call == theirs[0] {
+			theirs = theirs[1:]
+		} else if !allowed(call) {
+			return false
+		}
+	}
+	return len(theirs) == 0
 }
 
 const renamedName = "a renamed resource"
@@ -124,6 +147,14 @@ func renamed(p *stepPair, d Difference) bool {
 	failed := func(c Call) bool { return c.Result != "0" && c.Operation != "probe" && !c.routine() }
 	return strings.Contains(p.ours.Step, "| cibadmin -R") && slices.Contains([]Kind{KindCalls, KindStatus, KindPlacement, KindMonitors}, d.Kind) &&
 		slices.ContainsFunc(p.theirs.Calls, found) && !slices.ContainsFunc(p.ours.Calls, found) && !slices.ContainsFunc(p.ours.Calls, failed)
+}
+
+var orphanStarted = regexp.MustCompile(`^resource \S+ Started orphaned n\d$`)
+
+// renamedInMaintenance matches the old name that Pacemaker still shows of a service which runs on.
+func renamedInMaintenance(p *stepPair, d Difference) bool {
+	return strings.Contains(p.ours.Step, "| cibadmin -R") && d.Kind == KindStatus && orphanStarted.MatchString(d.Theirs) && d.Ours == "" &&
+		slices.Equal(p.ours.Services, p.earlier[p.step-1].Services)
 }
 
 // stopAsStarted matches the attributes that an instance had before it became one too many.

@@ -38,13 +38,33 @@ func instancesNow(c *Call) string {
 // sameInstancesNow matches lists that differ but mean the same, after an operation whose agent has changed an attribute
 // or that has failed: Pacemaker begins a new transition then.
 func sameInstancesNow(p *stepPair, d Difference) bool {
-	name, isList := strings.CutPrefix(d.Subject, metaPrefix+"notify_")
-	if d.Kind != KindEnvironment || !isList || !strings.HasSuffix(name, "_uname") && !strings.HasSuffix(name, "_resource") ||
-		d.Theirs == absent || d.Ours == absent || name == "all_uname" || name == "available_uname" {
+	if !inInstanceList(d) {
 		return false
 	}
 	aborted := slices.ContainsFunc(p.theirs.Calls, func(c Call) bool {
 		return c.Begin < d.TheirCall.Begin && (c.Tools != "" || c.fences() || c.Result != "0" && !c.routine() && c.Operation != "probe")
 	})
 	return aborted && instancesNow(d.Call) != "" && instancesNow(d.Call) == instancesNow(d.TheirCall)
+}
+
+// inInstanceList reports whether a difference is in one of the lists of instances and their nodes that both stacks set.
+func inInstanceList(d Difference) bool {
+	name, isList := strings.CutPrefix(d.Subject, metaPrefix+"notify_")
+	return d.Kind == KindEnvironment && isList && (strings.HasSuffix(name, "_uname") || strings.HasSuffix(name, "_resource")) &&
+		d.Theirs != absent && d.Ours != absent && name != "all_uname" && name != "available_uname"
+}
+
+// listsWithoutQuorum matches the lists of a node without quorum, if they have no other node as active.
+func listsWithoutQuorum(p *stepPair, d Difference) bool {
+	return inInstanceList(d) && !p.ours.Quorate && d.Call.Environment[metaPrefix+"notify_active_uname"] == d.Call.Node
+}
+
+// notifiedAfterFencing matches the notifications that Pacemaker leaves out when it fences a node that is online, and that
+// node is its leader. A recording does not say who leads.
+func notifiedAfterFencing(p *stepPair, d Difference) bool {
+	wasOnline := !slices.Contains([]string{"poweroff", "cut", "boot"}, p.scenario.Steps[p.step].Verb)
+	afterFencing := func(call string) bool {
+		return call == "notify-post-demote" || call == "notify-pre-stop" || call == "notify-post-stop"
+	}
+	return d.Kind == KindCalls && wasOnline && len(fenced(p.ours)) > 0 && addsOnly(d, afterFencing)
 }

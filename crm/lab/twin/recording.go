@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -75,6 +76,12 @@ func Ticks(log string) (ticks map[string]int, others int) {
 	return ticks, others
 }
 
+// WithoutProbes returns the lines of the agents' log that are not about a probe.
+func WithoutProbes(log string) string {
+	isProbe := func(line string) bool { return strings.HasSuffix(line, " probe\n") }
+	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(log)), isProbe), "")
+}
+
 // ReadCalls returns the calls in lines of the agents' log. The folder has their environments; base, the folder of the
 // lab, is written as BASE in them.
 func ReadCalls(log string, folder fs.FS, base string) ([]Call, error) {
@@ -98,7 +105,7 @@ func ReadCalls(log string, folder fs.FS, base string) ([]Call, error) {
 			addVariables(call.Environment, "input ", strings.Split(read(words[1]+".input"), "\n"))
 			byID[words[1]] = len(calls)
 			calls = append(calls, call)
-		case len(words) == 3 && words[0] == "end":
+		case len(words) >= 3 && words[0] == "end":
 			if i, found := byID[words[1]]; found {
 				calls[i].End, calls[i].Result = place, words[2]
 			}

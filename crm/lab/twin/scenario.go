@@ -23,6 +23,7 @@ type Scenario struct {
 
 	statements string
 	ordered    map[[2]string]bool // pairs of primitives with an order between them, in both directions
+	migrates   map[string]bool    // primitives with allow-migrate
 }
 
 // Step is one line of a scenario.
@@ -54,7 +55,7 @@ func Parse(name, text string) (*Scenario, error) {
 	if err != nil {
 		return nil, fmt.Errorf("scenario %s: %w", name, err)
 	}
-	s.ordered = orderedPairs(config)
+	s.ordered, s.migrates = orderedPairs(config), migrating(config)
 	return s, nil
 }
 

@@ -69,6 +69,19 @@ score() {
     [ "$type" != Replica ] || tool crm_attribute --promotion --lifetime reboot "$@"
 }
 
+# set_score sets the promotion score once no other agent is called, and gives the cluster time to take note of it. Otherwise
+# it would be a race which operations of the running transition begin before the score leads to a new one.
+set_score() {
+    [ "$type" = Replica ] || return 0
+    seen=
+    while lines=$(grep -vc ^tick "$base/calls/log") && [ "$lines" != "$seen" ]; do
+        seen=$lines
+        sleep 1
+    done
+    score --update $((40 - 10 * ${node#n}))
+    sleep 0.5
+}
+
 # ask_much calls the tools as the agents of databases and of DRBD do.
 ask_much() {
     tool crm_node -n
@@ -95,7 +108,7 @@ fi
 case $label:$rc in
 start:0 | migrate_from:0)
     echo started >"$state"
-    score --update $((40 - 10 * ${node#n}))
+    set_score
     ;;
 probe:[08]) score --update $((40 - 10 * ${node#n})) ;;
 stop:0 | migrate_to:0)
@@ -112,5 +125,5 @@ esac
 # Operations take a moment, so that two that are not ordered overlap.
 case $op in monitor | notify) ;; *) sleep 0.1 ;; esac
 case $rc in 0 | 7 | 8) ;; *) echo "ocf-exit-reason:the scenario fails this $op" >&2 ;; esac
-echo "end $id $rc" >>"$base/calls/log"
+echo "end $id $rc $label" >>"$base/calls/log"
 exit "$rc"
