@@ -17,7 +17,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
-.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-machines test-migrate test-manual test-twin test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -87,8 +87,14 @@ test-endian: ## the tests of the storage on a big-endian processor, s390x under 
 # ROOTS are root file systems of Debian 12 and 13 with the packages pacemaker, pacemaker-cli-utils, corosync and pcs. They are not changed.
 ROOTS ?= $(error name root file systems with ROOTS="DIR ...": docs/operating/pcs.md says how to make them)
 
-test-pcs: build ## Debian's pcs on a file and on three nodes, without Pacemaker: needs root, and ROOTS="DIR ..."
-	@for root in $(ROOTS); do .ci/overlay $$root /src/.ci/pcs/run || exit 1; done
+test-tools: build ## the tools' options and XML against Pacemaker's help and API schemas: needs root, xmllint, and ROOTS="DIR ..."
+	@for root in $(ROOTS); do \
+	    as=3.0; ! grep -q '^12' $$root/etc/debian_version || as=2.1; \
+	    .ci/tools -root $$root -as $$as options && .ci/tools -root $$root -as $$as schemas || exit 1; \
+	done
+
+test-pcs: build ## Debian's pcs on a file and on three nodes, and Ansible's modules that call it, without Pacemaker: needs root, and ROOTS="DIR ..."
+	@for root in $(ROOTS); do .ci/overlay $$root /src/.ci/pcs/run && .ci/pcs/with-ansible $$root /src/.ci/pcs/run ansible || exit 1; done
 
 test-packages: dist ## install the packages with apt and rpm, beside Pacemaker and in its place: needs root, a mirror, and ROOTS="DIR ..."
 	@for root in $(ROOTS); do NETWORK=1 .ci/overlay $$root /src/.ci/packages || exit 1; done
