@@ -36,6 +36,13 @@ func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 		if err != nil {
 			return err
 		}
+		if strings.Contains(log, " hang\n") && p.agentHangs() {
+			why = errors.New("an agent hangs")
+			if err := p.pause(ctx); err != nil {
+				return err
+			}
+			continue
+		}
 		quiet := quietTime
 		if quorumLost {
 			quiet = noQuorumTime
@@ -70,6 +77,15 @@ func (p *player) awaitRest(ctx context.Context, outcome *twin.Outcome) error {
 		why = errors.New("agents are called although the cluster says that it is idle")
 	}
 	return fmt.Errorf("%w: %w", errRestless, why)
+}
+
+// agentHangs reports whether an operation that was made to hang still does. A cluster says that it is idle until a
+// recurring monitor times out.
+func (p *player) agentHangs() bool {
+	return slices.ContainsFunc(p.up(), func(m *machine) bool {
+		h, err := m.powered()
+		return err == nil && slices.ContainsFunc(h.processes(), func(x process) bool { return slices.Equal(x.args, []string{"sleep", "600"}) })
+	})
 }
 
 // watch follows the agents' log from a place on, and returns errRestless as soon as it has a call. Otherwise it returns

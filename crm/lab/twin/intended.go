@@ -27,6 +27,7 @@ var intended = []struct {
 	{"no waiting for replies", withoutReplies},
 	{"an attribute that no node has", reworded(KindTools, `does not exist\nexit 78`, `does not exist\nexit 105`)},
 	{"cleanup probes what a probe found", cleanupProbes},
+	{"no probes when another node joins", probedAgainAtJoin},
 	{"the monitor after on-fail=demote", monitorAfterDemote},
 	{"lists of a transition that continues", sameInstancesNow},
 	{"notifications after a fencing", notifiedAfterFencing},
@@ -122,20 +123,29 @@ func probesForArrival(p *stepPair, d Difference) bool {
 	lackedQuorum := !p.ours.Quorate || p.step > 0 && !p.earlier[p.step-1].Quorate || p.scenario.Nodes == 2 && len(fenced(p.ours)) > 0
 	// The step may end while one of them runs.
 	nothingFound := func(call string) bool { return call == "probe=7" || call == "probe=" }
-	return d.Kind == KindCalls && lackedQuorum && p.scenario.migrates[resource] && addsOnly(d, nothingFound)
+	return d.Kind == KindCalls && lackedQuorum && p.scenario.migrates[resource] && addsOnly(d.Theirs, d.Ours, nothingFound)
 }
 
-// addsOnly reports whether Quorate has made Pacemaker's calls in their order, and all its further ones are allowed.
-func addsOnly(d Difference, allowed func(call string) bool) bool {
-	theirs := strings.Fields(d.Theirs)
-	for call := range strings.FieldsSeq(d.Ours) {
-		if len(theirs) > 0 && call == theirs[0] {
-			theirs = theirs[1:]
+// addsOnly reports whether the longer list has the calls of the shorter one in their order, and all its further ones are
+// allowed.
+func addsOnly(shorter, longer string, allowed func(call string) bool) bool {
+	left := strings.Fields(shorter)
+	for call := range strings.FieldsSeq(longer) {
+		if len(left) > 0 && call == left[0] {
+			left = left[1:]
 		} else if !allowed(call) {
 			return false
 		}
 	}
-	return len(theirs) == 0
+	return len(left) == 0
+}
+
+// probedAgainAtJoin matches Pacemaker's probes on a node that was online before another one joined.
+func probedAgainAtJoin(p *stepPair, d Difference) bool {
+	_, node, _ := strings.Cut(d.Subject, " on ")
+	probe := func(call string) bool { return call == "probe" || call == "probe=7" || call == "probe=8" }
+	return d.Kind == KindCalls && p.scenario.Steps[p.step].Verb == "boot" && p.earlier[p.step-1].Quorate &&
+		slices.Contains(p.earlier[p.step-1].Status, "node "+node+" online") && addsOnly(d.Ours, d.Theirs, probe)
 }
 
 const renamedName = "a renamed resource"
@@ -145,7 +155,10 @@ const renamedName = "a renamed resource"
 func renamed(p *stepPair, d Difference) bool {
 	found := func(c Call) bool { return c.Operation == "probe" && c.Result == "0" }
 	failed := func(c Call) bool { return c.Result != "0" && c.Operation != "probe" && !c.routine() }
-	return strings.Contains(p.ours.Step, "| cibadmin -R") && slices.Contains([]Kind{KindCalls, KindStatus, KindPlacement, KindMonitors}, d.Kind) &&
+	// Pacemaker stops the old name at once, and its dependents only when it has found the new one failed.
+	follows := slices.Contains([]Kind{KindCalls, KindStatus, KindPlacement, KindMonitors}, d.Kind) ||
+		d.Kind == KindOrder && strings.HasPrefix(d.Theirs, "after stop ") && strings.HasPrefix(d.Subject, "stop ")
+	return strings.Contains(p.ours.Step, "| cibadmin -R") && follows &&
 		slices.ContainsFunc(p.theirs.Calls, found) && !slices.ContainsFunc(p.ours.Calls, found) && !slices.ContainsFunc(p.ours.Calls, failed)
 }
 
