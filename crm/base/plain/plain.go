@@ -10,16 +10,17 @@ import (
 	"unicode/utf8"
 )
 
-// Text escapes all control characters but line feeds and tabs. It is for a whole output.
-func Text(text string) string {
-	return escape(text, func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' })
+// Text escapes all control characters but line feeds and tabs, and those that change the direction of writing. It is
+// for a whole output.
+func Text(text string) string { return escape(text, isControl) }
+
+// Line also escapes what begins another line. It is for a part of one line.
+func Line(text string) string {
+	return escape(text, func(r rune) bool { return isControl(r) || r == '\n' || r == '\u2028' || r == '\u2029' })
 }
 
-// Line also escapes what begins another line or changes the direction of writing. It is for a part of one line.
-func Line(text string) string {
-	return escape(text, func(r rune) bool {
-		return unicode.IsControl(r) && r != '\t' || r >= '\u2028' && r <= '\u202e' || r >= '\u2066' && r <= '\u2069'
-	})
+func isControl(r rune) bool {
+	return unicode.IsControl(r) && r != '\n' && r != '\t' || unicode.Is(unicode.Bidi_Control, r)
 }
 
 func escape(text string, acts func(rune) bool) string {

@@ -12,7 +12,8 @@ func TestEscape(t *testing.T) {
 		{"\x1b[2K\nforged\r", `\u001b[2K` + "\nforged" + `\u000d`, `\u001b[2K\u000aforged\u000d`},
 		{"a\u009bb\x9bc\x7f\x00", `a\u009bb\u009bc\u007f\u0000`, `a\u009bb\u009bc\u007f\u0000`},
 		{"Latin-1: \xe4", "Latin-1: \xe4", "Latin-1: \xe4"},
-		{"a\u202eb\u2028\u2066", "a\u202eb\u2028\u2066", `a\u202eb\u2028\u2066`},
+		{"a\u202eb\u2066\u200f\u061c", `a\u202eb\u2066\u200f\u061c`, `a\u202eb\u2066\u200f\u061c`},
+		{"שלום\u2028\u2029", "שלום\u2028\u2029", `שלום\u2028\u2029`},
 	} {
 		var written strings.Builder
 		if n, err := (Writer{&written}).Write([]byte(row.in)); n != len(row.in) || err != nil || written.String() != row.text || Text(row.in) != row.text {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -133,7 +134,8 @@ type printer struct {
 	hidden   bool // a value of the present object was obscured
 }
 
-// add prints one object; as xml when its statement would not give the same object again.
+// add prints one object; as xml when its statement would not give the same object again, or would hold a control of the
+// direction of writing, for which the language has no escape.
 func (p *printer) add(keyword, id string, comments []string, text func() string, o cib.Object) {
 	p.hidden = false
 	var s string
@@ -143,7 +145,7 @@ func (p *printer) add(keyword, id string, comments []string, text func() string,
 	if p.opts.Field && !p.hidden && fieldXML(o) {
 		s = ""
 	}
-	if s == "" || !p.hidden && !p.readsBack(s, keyword, o) {
+	if s == "" || !p.hidden && (strings.ContainsFunc(s, isBidiControl) || !p.readsBack(s, keyword, o)) {
 		if s = xmlStatement(o, keyword); p.opts.Field {
 			s = idsLast.ReplaceAllString(s, "<$1$3 id=$2$4>")
 		}
@@ -155,6 +157,8 @@ func (p *printer) add(keyword, id string, comments []string, text func() string,
 	b.WriteString(s)
 	p.items = append(p.items, Item{keyword, id, b.String()})
 }
+
+func isBidiControl(r rune) bool { return unicode.Is(unicode.Bidi_Control, r) }
 
 // setKinds are the kinds of the sets of attributes and lists of roles that several keywords share.
 var setKinds = map[string]string{"property": cib.KindProperties, "rsc_defaults": cib.KindResourceDefaults, "op_defaults": cib.KindOpDefaults,

@@ -53,6 +53,11 @@ func TestCorpus_RoundTrip(t *testing.T) {
 		for _, p := range problems {
 			t.Log(p)
 		}
+		cib.Objects(&doc.Config, func(kind, id string, o cib.Object) {
+			if flaws := Flaws(kind, o); len(flaws) > 0 {
+				t.Errorf("%s %s has the flaws %v", kind, id, flaws)
+			}
+		})
 		text := Write(doc, Options{})
 		again, _, err := Read(text)
 		if err != nil {

@@ -36,6 +36,9 @@ func TestGenerated_RoundTrip(t *testing.T) {
 			t.Fatal("Clone() differs")
 		}
 		cib.Objects(&doc.Config, func(kind, id string, o cib.Object) {
+			if flaws := Flaws(kind, o); len(flaws) > 0 {
+				t.Fatalf("%s %s reads back, and has the flaws %v", kind, id, flaws)
+			}
 			if part := WriteObject(kind, o); !bytes.Contains(text, bytes.TrimSpace(bytes.SplitN(part, []byte("\n"), 2)[0])) {
 				t.Fatalf("WriteObject(%s %s) is no part of the document:\n%s", kind, id, part)
 			}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -81,6 +82,11 @@ func WriteNodeState(n *cib.NodeState) []byte {
 // of the cluster are comments.
 func WriteObject(kind string, o cib.Object) []byte {
 	var w writer
+	w.object(kind, o)
+	return w.Bytes()
+}
+
+func (w *writer) object(kind string, o cib.Object) {
 	switch {
 	case o.Cluster != nil:
 		w.cluster(o.Cluster)
@@ -111,7 +117,6 @@ func WriteObject(kind string, o cib.Object) []byte {
 	case o.Unknown != nil:
 		w.unknown([]cib.Unknown{*o.Unknown}, "")
 	}
-	return w.Bytes()
 }
 
 // writer writes elements. After start, attributes may follow until the next start or end.
@@ -121,6 +126,7 @@ type writer struct {
 	tag   bool   // a start tag is open
 	last  string // the name in the start tag that was written last
 	plain bool
+	check *check
 }
 
 func (w *writer) close() {
@@ -142,6 +148,7 @@ func (w *writer) start(name string) {
 	w.WriteByte('<')
 	w.WriteString(name)
 	w.tag, w.last = true, name
+	w.check.startElement()
 	w.depth++
 }
 
@@ -159,6 +166,7 @@ func (w *writer) end(name string) {
 }
 
 func (w *writer) attr(name, value string) {
+	w.check.attribute(name, value)
 	w.WriteByte(' ')
 	w.WriteString(name)
 	w.WriteString(`="`)
@@ -175,7 +183,7 @@ func (w *writer) opt(name, value string) {
 
 func (w *writer) attrs(list []cib.Attr) {
 	for i := range list {
-		if validXMLName(list[i].Name) {
+		if w.canName(list[i].Name, list[i].Value) {
 			w.attr(list[i].Name, list[i].Value)
 		}
 	}
@@ -203,7 +211,8 @@ func (w *writer) leaf(name string, pairs ...string) {
 	w.end(name)
 }
 
-// escape writes a value for double quotes.
+// escape writes a value for double quotes. Controls of the direction of writing become references, so that they cannot
+// reorder what a person reads.
 func escape(b *bytes.Buffer, value string) {
 	from := 0
 	for i := 0; i < len(value); i++ {
@@ -233,11 +242,16 @@ func escape(b *bytes.Buffer, value string) {
 			continue
 		default:
 			r, n := utf8.DecodeRuneInString(value[i:])
-			if (r != utf8.RuneError || n > 1) && r != 0xfffe && r != 0xffff {
+			size = n
+			switch {
+			case r == utf8.RuneError && n == 1, r == 0xfffe, r == 0xffff:
+				with = "\ufffd"
+			case unicode.Is(unicode.Bidi_Control, r):
+				with = "&#" + strconv.Itoa(int(r)) + ";"
+			default:
 				i += n - 1
 				continue
 			}
-			with, size = "\ufffd", n
 		}
 		b.WriteString(value[from:i])
 		b.WriteString(with)
@@ -254,6 +268,7 @@ func (w *writer) setting(name string, pairs ...string) {
 	}
 	w.close()
 	w.indent()
+	w.check.startElement()
 	w.WriteString("<!--")
 	w.WriteString(name)
 	from := w.Len()
@@ -300,6 +315,7 @@ func (w *writer) unknown(list []cib.Unknown, parent string) {
 		}
 		w.close()
 		w.indent()
+		w.check.unknownElement(list[i].XML)
 		w.WriteString(list[i].XML)
 		w.WriteByte('\n')
 	}
@@ -508,7 +524,7 @@ func (w *writer) date(x *rule.DateExpression) {
 
 // field writes a field of a date specification or duration.
 func (w *writer) field(name, value string) {
-	if validXMLName(name) && name != "id" {
+	if w.canName(name, value) && name != "id" {
 		w.attr(name, value)
 	}
 }
@@ -599,7 +615,7 @@ func (w *writer) resource(r *cib.Resource) {
 func (w *writer) bundle(b *cib.BundleSpec, part byte) {
 	switch part {
 	case cib.PartContainer:
-		if validXMLName(b.Engine) {
+		if w.canName(b.Engine, "") {
 			w.start(b.Engine)
 			w.attrs(b.Attributes)
 			w.end(b.Engine)
@@ -672,6 +688,7 @@ var constraintElements = [...]string{cib.Location: "rsc_location", cib.Colocatio
 
 func (w *writer) constraint(c *cib.Constraint) {
 	if int(c.Kind) >= len(constraintElements) {
+		w.check.note("there is no such kind of constraint", "")
 		return
 	}
 	name := constraintElements[c.Kind]

@@ -1,6 +1,8 @@
 package shell
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,7 +13,7 @@ import (
 
 // What a user writes reaches no terminal as an escape sequence, and begins no line of a listing.
 func TestTextStaysText(t *testing.T) {
-	const forged = "\x1b[2K\u009b\r\nFORGED"
+	const forged = "\x1b[2K\u009b\u202e\r\nFORGED"
 	c := newCluster(t).online()
 	after := c.now().Document.Clone()
 	r := &cib.Resource{ID: "evil", Class: "ocf", Provider: "heartbeat", Type: "Dummy", Description: forged}
@@ -26,12 +28,36 @@ func TestTextStaysText(t *testing.T) {
 		"node status-attr " + node.Name + " show note", "explain evil"} {
 		_, out, errs := c.crm(strings.Fields(line)...)
 		escaped := strings.Contains(out, `\u001b[2K`) || line == "configure show" // that has the escapes of XML
-		if text := out + errs; strings.ContainsAny(text, "\x1b\u009b\r") || strings.Contains(text, "\nFORGED") || !escaped {
+		if text := out + errs; strings.ContainsAny(text, "\x1b\u009b\u202e\r") || strings.Contains(text, "\nFORGED") || !escaped {
 			t.Errorf("crm %s:\n%q", line, text)
 		}
 	}
 	if got := c.must("resource", "param", "evil", "show", "state"); got != forged+"\n" {
 		t.Errorf("a program gets the value as %q", got)
+	}
+}
+
+// Controls of the direction of writing are escaped in every form, and what is shown loads as what it was.
+func TestShow_DirectionOfWriting(t *testing.T) {
+	const value = "a\u202eb\u2066c\u200f\u061c שלום"
+	o := newOffline(t)
+	o.must("-F", "configure", "primitive", "turned", "ocf:heartbeat:Dummy", "params", "state="+value)
+	for _, form := range []struct{ show, load, file string }{
+		{"show turned", "configure load update", "c.crm"}, {"show xml", "configure load update", "c.xml"}, {"show toml", "apply --yes", "c.toml"},
+	} {
+		shown := o.must(strings.Fields("configure " + form.show)...)
+		if strings.ContainsAny(shown, "\u202e\u2066\u200f\u061c") || !strings.Contains(shown, "שלום") {
+			t.Errorf("configure %s:\n%q", form.show, shown)
+		}
+		file := filepath.Join(t.TempDir(), form.file)
+		if err := os.WriteFile(file, []byte(shown), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o.must("-F", "resource", "param", "turned", "set", "state", "other")
+		o.must(append(strings.Fields("-F "+form.load), file)...)
+		if got := o.must("resource", "param", "turned", "show", "state"); got != value+"\n" {
+			t.Errorf("what configure %s prints loads as %q, want %q", form.show, got, value)
+		}
 	}
 }
 
