@@ -80,6 +80,11 @@ func TestPrivate_Hides(t *testing.T) {
 		{pinOfBank, "bank", "pin", cib.Hidden, false},
 		{nil, "bank", "pin", "1", false},
 		{nil, "bank", "password", "1", true},
+		{nil, "bank", "api_token2", "1", true},
+		{nil, "bank", "API-KEY-02", "1", true},
+		{nil, "bank", "password_file2", "1", true}, // as SecretName says
+		{nil, "bank", "token_timeout2", "1", false},
+		{nil, "bank", "options", "user=joe,token2=x", true},
 		{nil, "bank", "password", "ref:env:P", false},
 		{nil, "bank", "options", "password=ref:env:P", false},
 		{nil, "bank", "options", "password=/etc/key", false},
@@ -141,5 +146,13 @@ func TestSecrets_UnhideOtherValues(t *testing.T) {
 		if other := cib.NewSecrets(&cib.Configuration{}, nil).Unhide(o, stored); other != row.other || !o.Equal(database(row.name, row.value)) {
 			t.Errorf("%s=%s: Unhide() = %v and leaves %v", row.name, row.value, other, o.Resource.Params)
 		}
+	}
+}
+
+// Released versions decide by this rule whether a node may be renamed.
+func TestHidesUnnumbered(t *testing.T) {
+	t.Parallel()
+	if !cib.HidesUnnumbered("api_token", "x") || cib.HidesUnnumbered("api_token2", "x") || cib.HidesUnnumbered("options", "token2=x") {
+		t.Error("HidesUnnumbered() must know api_token, and no name with a number after token")
 	}
 }

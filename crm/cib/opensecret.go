@@ -1,6 +1,7 @@
 package cib
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -14,23 +15,37 @@ type Private func(agent *Resource, parameter string) bool
 // isOpen reports whether a value could be a secret that stands as it is: it is no reference to one, and not masked.
 func isOpen(value string) bool { return value != "" && value != Hidden && !IsReference(value) }
 
-// Hides reports whether a value is a secret that stands in the open, as far as it and its name tell. The community of SNMP is one too, but
-// files that have it in the open are not refused, as those are that SecretName knows.
-func Hides(name, value string) bool {
-	return isOpen(value) && (SecretName(name) || name == "community" || HoldsPassword(value))
+// Hides reports whether a value is a secret that stands in the open, as far as it and its name tell. It knows more names
+// than SecretName, by which files are refused: the community of SNMP, and numbered ones.
+func Hides(name, value string) bool { return hides(name, value, numberedSecretName) }
+
+// HidesUnnumbered is Hides without numbered names. Whether a node may be renamed depends on it, and the nodes of all
+// versions must agree on that, so it must never change.
+func HidesUnnumbered(name, value string) bool { return hides(name, value, SecretName) }
+
+func hides(name, value string, secretName func(string) bool) bool {
+	return isOpen(value) && (secretName(name) || name == "community" || holdsPassword(value, secretName))
+}
+
+// numberedSecretName is SecretName that also knows names with a number at their end, such as api_token2.
+func numberedSecretName(name string) bool {
+	base := strings.TrimRight(name, "0123456789_-")
+	return SecretName(name) || base != name && SecretName(base)
 }
 
 // HoldsPassword reports whether a text has a password in it: in a URL, or in a list of options such as "user=joe,password=x".
-func HoldsPassword(text string) bool {
+func HoldsPassword(text string) bool { return holdsPassword(text, numberedSecretName) }
+
+func holdsPassword(text string, secretName func(string) bool) bool {
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(" \t\n,;&?\"'", r) }) {
-		if name, value, found := strings.Cut(word, "="); found && isOpen(value) && !strings.HasPrefix(value, "/") && SecretName(strings.TrimLeft(name, "-")) {
+		name, value, _ := strings.Cut(word, "=")
+		if isOpen(value) && !strings.HasPrefix(value, "/") && secretName(strings.TrimLeft(name, "-")) {
 			return true
 		}
-		if _, rest, found := strings.Cut(word, "://"); found {
-			host, _, _ := strings.Cut(rest, "/")
-			if user, _, found := strings.Cut(host, "@"); found && strings.Contains(user, ":") {
-				return true
-			}
+		_, rest, _ := strings.Cut(word, "://")
+		host, _, _ := strings.Cut(rest, "/")
+		if user, _, found := strings.Cut(host, "@"); found && strings.Contains(user, ":") {
+			return true
 		}
 	}
 	return false
@@ -158,7 +173,7 @@ func (s *Secrets) marked(x Setting) bool {
 	}
 	for _, id := range x.within {
 		for _, b := range s.borrowers[id] {
-			if b.name != "" && (SecretName(b.name) || s.markedWithin(b.resource, b.name)) || b.name == "" && s.markedWithin(b.resource, x.Name) {
+			if name := cmp.Or(b.name, x.Name); numberedSecretName(name) || s.markedWithin(b.resource, name) {
 				return true
 			}
 		}

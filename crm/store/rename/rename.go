@@ -79,7 +79,7 @@ func (r *renaming) part(object string, part any) {
 			r.doubt("%s goes by the order of node names", object)
 		}
 	case *cib.NVPair:
-		if !slices.Contains(plugParameters, p.Name) && !cib.IsReference(p.Value) && !cib.Hides(p.Name, p.Value) && r.mentions(p.Value) {
+		if !slices.Contains(plugParameters, p.Name) && !cib.IsReference(p.Value) && !cib.HidesUnnumbered(p.Name, p.Value) && r.mentions(p.Value) {
 			r.doubt("%s has %s in the value of %s", object, r.from, p.Name)
 		}
 	case *cib.ACLPermission:
