@@ -1,7 +1,7 @@
 package command
 
 import (
-	"slices"
+	"encoding/binary"
 
 	"github.com/quorate/quorate/crm/cib"
 )
@@ -58,11 +58,24 @@ func leaves(list ...*cib.Resource) (found []*cib.Resource) {
 }
 
 // sameDefinition reports whether two primitives or templates have the same agent and parameters.
-func sameDefinition(a, b *cib.Resource) bool {
-	samePair := func(x, y cib.NVPair) bool { return x.Name == y.Name && x.Value == y.Value && x.IDRef == y.IDRef }
-	sameSet := func(x, y cib.AttributeSet) bool {
-		return x.IDRef == y.IDRef && slices.EqualFunc(x.Pairs, y.Pairs, samePair)
+func sameDefinition(a, b *cib.Resource) bool { return a == b || definitionKey(a) == definitionKey(b) }
+
+// definitionKey is equal for just those primitives and templates that have the same agent and parameters.
+func definitionKey(r *cib.Resource) string {
+	var key []byte
+	add := func(parts ...string) {
+		key = append(key, byte(len(parts)))
+		for _, part := range parts {
+			key = binary.AppendUvarint(key, uint64(len(part)))
+			key = append(key, part...)
+		}
 	}
-	return a.Class == b.Class && a.Provider == b.Provider && a.Type == b.Type && a.Template == b.Template &&
-		slices.EqualFunc(a.Params, b.Params, sameSet)
+	add(r.Class, r.Provider, r.Type, r.Template)
+	for _, set := range r.Params {
+		add(set.IDRef)
+		for _, p := range set.Pairs {
+			add(p.Name, p.Value, p.IDRef)
+		}
+	}
+	return string(key)
 }

@@ -2,7 +2,6 @@ package command
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 )
@@ -58,18 +57,6 @@ func byDefinition(in, notIn map[string]*cib.Resource) map[string][]string {
 		}
 	}
 	return ids
-}
-
-// definitionKey is equal for primitives with the same agent and parameters.
-func definitionKey(r *cib.Resource) string {
-	parts := []string{r.Class, r.Provider, r.Type, r.Template}
-	for _, set := range r.Params {
-		parts = append(parts, set.IDRef)
-		for _, p := range set.Pairs {
-			parts = append(parts, p.Name, p.Value, p.IDRef)
-		}
-	}
-	return strings.Join(parts, "\x00")
 }
 
 // findUnmanaged notes the resources that are unmanaged or in maintenance, by their own meta-attributes or those of what they are in.
