@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/crm/acl"
@@ -77,15 +78,11 @@ func (s *Server) enter(r *http.Request, id acl.Identity, e api.Endpoint) (visibi
 	if err == nil {
 		return seesAll, nil
 	}
-	for _, less := range reduced[path] {
-		if less == seesPart && p.Reads(id) {
-			return less, nil
-		}
-		if less == seesStatus {
-			if _, err := p.Authorize(id, acl.StatusRead, nil, nil); err == nil {
-				return less, nil
-			}
-		}
+	if _, no := p.Authorize(id, acl.StatusRead, nil, nil); no == nil && slices.Contains(reduced[path], seesStatus) {
+		return seesStatus, nil
+	}
+	if p.Reads(id) && slices.Contains(reduced[path], seesPart) {
+		return seesPart, nil
 	}
 	return seesAll, s.denied(err, e.Path)
 }
@@ -115,10 +112,7 @@ func (s *Server) mayRun(ctx context.Context, id acl.Identity, req *api.RunReques
 	if err == nil && req.Edited != nil {
 		_, err = p.Authorize(id, acl.AgentConfigure, nil, nil)
 	}
-	if err != nil {
-		return s.denied(err, api.PathRun)
-	}
-	return nil
+	return s.denied(err, api.PathRun)
 }
 
 // mayDump answers for the data of a resource. A program that its configuration does not name may be that of other people's data.
@@ -128,10 +122,7 @@ func (s *Server) mayDump(ctx context.Context, id acl.Identity, req *api.DumpRequ
 	if err == nil && (p.Document == nil || !acl.NamesBackupProgram(p.Document, req.Resource, req.Program)) {
 		_, err = p.Authorize(id, acl.AgentConfigure, acl.BackupProgram(req.Program), nil)
 	}
-	if err != nil {
-		return s.denied(err, api.PathDump)
-	}
-	return nil
+	return s.denied(err, api.PathDump)
 }
 
 // maxXPath bounds the work that a question makes.

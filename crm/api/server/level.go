@@ -16,7 +16,8 @@ func fitsUpgrade(st *command.State, e *command.Entry) error {
 	case e.Kind == command.KindFeature && e.Feature > st.Feature:
 		return allOnline(st, e.Feature)
 	case e.Config != nil && st.Feature < command.Level4:
-		return cmp.Or(rolesDefined(st, e.Config.Changes), st.CheckSize(e.Config.Changes))
+		changes := e.Config.Changes
+		return cmp.Or(rolesDefined(st, changes), st.CheckSize(changes), st.CheckWritable(changes))
 	}
 	return nil
 }

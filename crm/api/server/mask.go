@@ -100,9 +100,6 @@ func maskedActions(list []command.Pending, private cib.Private) []command.Pendin
 
 // withoutPasswords masks the words of a reason that hold a password. A reason is stored and shown to every reader.
 func withoutPasswords(reason string) string {
-	if !cib.HoldsPassword(reason) {
-		return reason
-	}
 	words := strings.Split(reason, " ")
 	for i, word := range words {
 		if cib.HoldsPassword(word) {
@@ -134,11 +131,25 @@ func (s *Server) show(r *http.Request, id acl.Identity, st *command.State) (*com
 				return nil, err
 			}
 		}
+		dropHiddenResources(out)
 		out.Objects = st.Objects.In(&out.Document.Config) // what he changes is based on these
 		return out, nil
 	default:
 		return s.mask(r.Context(), st), nil
 	}
+}
+
+// dropHiddenResources takes out of a reduced state what it knows of resources that its document does not have.
+func dropHiddenResources(st *command.State) {
+	shown := map[string]bool{}
+	cib.EachResource(&st.Document.Config, func(r, _ *cib.Resource) { shown[r.ID] = true })
+	hidden := func(instance string) bool {
+		id, _, _ := strings.Cut(instance, ":")
+		return !shown[id]
+	}
+	st.Claims = slices.DeleteFunc(slices.Clone(st.Claims), func(c *command.Claim) bool { return hidden(c.Resource) })
+	st.Untried = slices.DeleteFunc(slices.Clone(st.Untried), func(u command.Untried) bool { return hidden(u.Resource) })
+	st.Removed = nil
 }
 
 // showXML is show for a document as XML.
@@ -180,8 +191,8 @@ func (s *Server) unhide(ctx context.Context, id acl.Identity, c *command.Config)
 		if x.Object == nil || writes != nil && writes(x.Kind, x.ID) {
 			continue
 		}
-		stored, ok := cib.FindObject(&p.Document.Config, x.Kind, x.ID)
-		if !ok || !secrets.Unhide(x.Object, &stored) {
+		stored, _ := cib.FindObject(&p.Document.Config, x.Kind, x.ID)
+		if !secrets.Unhide(x.Object, &stored) {
 			continue
 		}
 		if !p.Reads(id) { // else his permissions answer

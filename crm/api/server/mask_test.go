@@ -188,6 +188,7 @@ func TestAccess_WhatRunsByHand(t *testing.T) {
 		{"an operation", "none", api.PathRun, api.RunRequest{Resource: "web"}, http.StatusOK},
 		{"of another resource", "*", api.PathRun, api.RunRequest{Resource: "db"}, http.StatusForbidden},
 		{"with a configuration of its own", "ocf:*", api.PathRun, api.RunRequest{Resource: "web", Edited: []byte("<cib/>")}, http.StatusForbidden},
+		{"of another resource, with a configuration", "*", api.PathRun, api.RunRequest{Resource: "db", Edited: []byte("<cib/>")}, http.StatusForbidden},
 		{"that with the right to all agents", "*", api.PathRun, api.RunRequest{Resource: "web", Edited: []byte("<cib/>")}, http.StatusOK},
 		{"its backup program", "none", api.PathDump, api.DumpRequest{Resource: "web:0", Program: "web-dump"}, http.StatusOK},
 		{"another one", "none", api.PathDump, api.DumpRequest{Resource: "web", Program: "pg-dump"}, http.StatusForbidden},

@@ -25,8 +25,8 @@ func (s *Server) needless(r *http.Request, id acl.Identity, e *command.Entry) (i
 		return 0, false
 	}
 	confirmation := Confirmed
-	if a := &e.Attributes[0]; Prompt(ctx) && a.Node == s.cfg.Backend.Node() && !a.Orders() {
-		confirmation = IfPrompt
+	if a := &e.Attributes[0]; a.Node == s.cfg.Backend.Node() && !a.Orders() {
+		confirmation = IfPrompt // stateFor confirms it all the same unless the request is prompt
 	}
 	for _, c := range [...]Confirmation{Unconfirmed, confirmation} { // the leader is asked only where this node has that value
 		st, err := s.stateFor(ctx, c)

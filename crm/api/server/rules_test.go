@@ -109,3 +109,27 @@ func TestLastHolder_WhoExists(t *testing.T) {
 		}
 	}
 }
+
+// Before roles count there is no document to ask, and questions are answered by the settings of the node.
+func TestAccess_BeforeRolesCount(t *testing.T) {
+	f := newFixture(t)
+	f.state.Feature, f.s.cfg.Policy.ReadGroups = command.Level1, []uint32{limited.GID}
+	if w := f.ask(limited, "GET", api.PathAccess+"?verb=read&object=/cib", nil); !strings.Contains(w.Body.String(), `"allowed":false`) {
+		t.Errorf("a question about elements: %d %s", w.Code, w.Body)
+	}
+	if err := f.s.mayDump(t.Context(), acl.Identity{}, &api.DumpRequest{Resource: "web", Program: "dump"}); err != nil {
+		t.Errorf("a dump by root: %v", err)
+	}
+}
+
+// A right on names, however wide, is none on the whole cluster; and the right to a program is none to run it.
+func TestAccess_NoRightStandsForAnother(t *testing.T) {
+	f := newFixture(t)
+	f.grant(cib.ACLRight{Verb: "history:forget", On: "**"}, cib.ACLRight{Verb: "agent:configure"})
+	if w := f.ask(limited, "GET", api.PathAccess+"?verb=history:forget", nil); !strings.Contains(w.Body.String(), `"allowed":false`) {
+		t.Errorf("a cleanup of everything: %d %s", w.Code, w.Body)
+	}
+	if err := f.s.mayDump(t.Context(), limited, &api.DumpRequest{Resource: "web", Program: "dump"}); err == nil {
+		t.Error("a dump is allowed without agent:run")
+	}
+}

@@ -4,7 +4,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -622,7 +621,7 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 		err = checkStatusSize(st, e)
 	}
 	if err == nil && e.Config != nil {
-		err = cmp.Or(checkLinkCount(st, e.Config.Changes), checkAttributeNames(st, e.Config.Changes))
+		err = checkLinkCount(st, e.Config.Changes)
 	}
 	if err == nil && st.Feature >= command.Level2 {
 		err = s.keepsHolder(st, e)

@@ -94,3 +94,53 @@ func TestApply_RolesWaitForLevel2(t *testing.T) {
 		t.Errorf("a role that needs no definition: %v, want %s", out.Err, want)
 	}
 }
+
+// Each kind of entry needs its right on what it names, and on everything where it names nothing.
+func TestAuthorize_Entries(t *testing.T) {
+	order := func(node string) *Entry {
+		return &Entry{Kind: KindAttributes, Attributes: []Attribute{{Node: node, Name: "maintenance", Value: "true"}}}
+	}
+	both := []acl.Verb{acl.NodeAttribute, acl.NodeMaintenance}
+	for _, row := range []struct {
+		name    string
+		entry   *Entry
+		on      string
+		verbs   []acl.Verb
+		refusal string
+	}{
+		{"an unknown kind", &Entry{Kind: 200}, "", []acl.Verb{"*"}, "made by the cluster itself"},
+		{"a kind of the cluster", &Entry{Kind: KindResults}, "", []acl.Verb{"*"}, "made by the cluster itself"},
+		{"no body", &Entry{Kind: KindForget}, "", []acl.Verb{"*"}, "without its body"},
+		{"a change that cannot be made", change(cib.KindResource, "none", nil), "", []acl.Verb{"*"}, "no such object"},
+		{"a kind without objects", &Entry{Kind: KindFeature}, "", []acl.Verb{acl.ClusterFeature}, ""},
+		{"that with another right", &Entry{Kind: KindFeature}, "", []acl.Verb{acl.ConfigWrite}, "(cluster:feature)"},
+		{"an empty list", &Entry{Kind: KindAttributes}, "node:n1", both, "(node:attribute)"},
+		{"a change that is allowed", change(cib.KindResource, "web", nil), "web", []acl.Verb{acl.ConfigWrite}, ""},
+		{"one that is not", change(cib.KindResource, "web", nil), "db", []acl.Verb{acl.ConfigWrite}, "(config:write web)"},
+		{"an order without a node, which the log refuses", order(""), "", []acl.Verb{acl.NodeAttribute}, ""},
+		{"an order to one node", order("n1"), "node:*", both, ""},
+		{"an order to no node in particular", order(""), "node:*", both, "(node:attribute)"},
+	} {
+		err := asHolder(t, Level4, row.entry, row.on, row.verbs...)
+		if (err == nil) != (row.refusal == "") || err != nil && !strings.Contains(err.Error(), row.refusal) {
+			t.Errorf("%s: Authorize() = %v, want %q", row.name, err, row.refusal)
+		}
+	}
+}
+
+// Root is not asked about anything. What is wrong with his entry is said where it is applied.
+func TestAuthorize_Root(t *testing.T) {
+	s := secured(t)
+	if err := s.Authorize(s.rules(), acl.Identity{}, change(cib.KindResource, "none", nil)); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestShippedRoles_ByLevel(t *testing.T) {
+	for level, want := range map[uint32]int{Level1: 0, Level2: len(cib.ShippedRoles) - 1, Level4: len(cib.ShippedRoles)} {
+		roles := (&State{Feature: level}).shippedRoles()
+		if len(roles) != want || slices.Contains(roles, "auditor") != (level == Level4) {
+			t.Errorf("level %d has the roles %v", level, roles)
+		}
+	}
+}

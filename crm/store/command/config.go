@@ -53,6 +53,9 @@ func (n *State) config(e *Entry, out *Outcome) error {
 		if err := n.checkSize(doc); err != nil {
 			return err
 		}
+		if err := n.CheckWritable(c.Changes); err != nil {
+			return err
+		}
 	}
 	if p := cib.ChangeError(n.Document, doc, c.Changes, n.shippedRoles()...); p != nil {
 		return fmt.Errorf("%s", p.String())

@@ -65,7 +65,7 @@ func changedUsers(c *Config, after *cib.Document, secret string) (out []string) 
 		if o := c.Changes[i].Object; o == nil || o.Resource == nil && o.Alert == nil {
 			continue
 		}
-		if o, ok := cib.FindObject(&after.Config, c.Changes[i].Kind, c.Changes[i].ID); ok && o.Alert != nil {
+		if o, ok := cib.FindObject(&after.Config, c.Changes[i].Kind, c.Changes[i].ID); o.Alert != nil {
 			if alertRefersTo(o.Alert, secret) {
 				out = append(out, alertObject(o.Alert.ID))
 			}

@@ -104,3 +104,94 @@ func TestAuthorize_SealedWithAChange(t *testing.T) {
 		}
 	}
 }
+
+// A secret that comes with a change needs the right to write each object that has it, or else the right to the secret.
+func TestAuthorizeSecrets(t *testing.T) {
+	t.Parallel()
+	password := func(id string) []cib.AttributeSet {
+		return []cib.AttributeSet{{ID: id + "-p", Pairs: []cib.NVPair{{ID: id + "-q", Name: "password", Value: storeReference + "s"}}}}
+	}
+	web := &cib.Resource{ID: "web", Params: password("web")}
+	resource := func(r *cib.Resource) cib.Change {
+		return cib.Change{Kind: cib.KindResource, ID: r.ID, Object: &cib.Object{Resource: r}}
+	}
+	alert := func(a cib.Alert) cib.Change {
+		return cib.Change{Kind: cib.KindAlert, ID: a.ID, Object: &cib.Object{Alert: &a}}
+	}
+	site := resource(&cib.Resource{Kind: cib.Group, ID: "site", Members: []*cib.Resource{web, {ID: "ip"}}})
+	operation := resource(&cib.Resource{ID: "web", Operations: cib.Operations{List: []cib.Operation{{ID: "o", Params: password("o")}}}})
+	mail := alert(cib.Alert{ID: "mail", Params: password("mail")})
+	recipient := alert(cib.Alert{ID: "mail", Recipients: []cib.AlertRecipient{{ID: "r", Params: password("r")}}})
+	borrower := resource(&cib.Resource{ID: "db", Params: []cib.AttributeSet{{IDRef: "web-p"}}})
+	tag := cib.Change{Kind: cib.KindTag, ID: "t", Object: &cib.Object{Tag: &cib.Tag{ID: "t"}}}
+	numbered := cib.Change{Kind: cib.KindResource, ID: "x#y", Object: &cib.Object{Resource: &cib.Resource{ID: "x"}}}
+	type changes = []cib.Change
+	for _, row := range []struct {
+		name           string
+		given, changed changes
+		literal        bool
+		right          string // "VERB PATTERN" of the one that is needed
+	}{
+		{"a resource", changes{resource(web)}, changes{resource(web)}, false, "config:write web"},
+		{"a member of a group", changes{site}, changes{site}, false, "config:write site"},
+		{"an operation", changes{operation}, changes{operation}, false, "config:write web"},
+		{"an alert", changes{mail}, changes{mail}, false, "config:write alert:mail"},
+		{"a recipient", changes{recipient}, changes{recipient}, false, "config:write alert:mail"},
+		{"beside other changes", changes{resource(web), borrower}, changes{resource(web), tag, alert(cib.Alert{ID: "log"}), {Kind: cib.KindResource, ID: "db"}},
+			false, "config:write web"},
+		{"a new reference, which is judged with its change", nil, changes{resource(web)}, true, ""},
+		{"one that an alert has, too", changes{resource(web), mail}, changes{resource(web)}, true, "secret:write secret:s"},
+		{"one that another borrows", changes{resource(web), borrower}, changes{resource(web)}, false, "secret:write secret:s"},
+		{"that before an object which does not", changes{resource(web), borrower, resource(&cib.Resource{ID: "x"})}, changes{resource(web)}, false, "secret:write secret:s"},
+		{"a change under whose name no object is found", changes{resource(web)}, changes{resource(web), numbered}, false, "config:write web"},
+		{"that below level 4", changes{resource(web), borrower}, changes{resource(web)}, true, "config:write web"},
+	} {
+		before, err := cib.Apply(&cib.Document{}, row.given)
+		if err != nil {
+			t.Fatal(err)
+		}
+		after, err := cib.Apply(before, row.changed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := &State{Document: before, Secrets: []Secret{{Name: "s"}}}
+		with := func(right string) error {
+			verb, on, _ := strings.Cut(right, " ")
+			rules := cib.Configuration{Roles: []cib.ACLRole{{ID: "r", Rights: []cib.ACLRight{{Verb: verb, On: on}}}}, Targets: []cib.ACLTarget{{ID: "joe", Roles: []string{"r"}}}}
+			p := &acl.Policy{Document: &cib.Document{Config: rules}, Literal: row.literal}
+			return s.authorizeSecrets(p, acl.Identity{UID: 1000, User: "joe"}, &Config{Changes: row.changed, Secrets: s.Secrets}, after)
+		}
+		if err := with(row.right); err != nil {
+			t.Errorf("%s: with %q: %v", row.name, row.right, err)
+		}
+		if row.right != "" && with("") == nil {
+			t.Errorf("%s: allowed without %q", row.name, row.right)
+		}
+	}
+}
+
+// The right to one secret, or to one of the resources that have it, is none to the others of the same change.
+func TestAuthorize_SeveralSecrets(t *testing.T) {
+	t.Parallel()
+	having := func(id string, secrets ...string) cib.Change {
+		r := &cib.Resource{ID: id, Params: []cib.AttributeSet{{ID: id + "-p"}}}
+		for _, name := range secrets {
+			r.Params[0].Pairs = append(r.Params[0].Pairs, cib.NVPair{ID: id + name, Name: name, Value: storeReference + name})
+		}
+		return cib.Change{Kind: cib.KindResource, ID: id, Object: &cib.Object{Resource: r}}
+	}
+	both := []cib.Change{having("web", "a", "b"), having("db", "a", "b")}
+	for refusal, changes := range map[string][]cib.Change{"(secret:write secret:b)": both[:1], "(config:write db)": both} {
+		doc, err := cib.Apply(&cib.Document{}, both)
+		if err != nil {
+			t.Fatal(err)
+		}
+		doc.Config.Roles = []cib.ACLRole{{ID: "r", Rights: []cib.ACLRight{{Verb: "config:write", On: "web"}, {Verb: "secret:write", On: "secret:a"}}}}
+		doc.Config.Targets = []cib.ACLTarget{{ID: "joe", Roles: []string{"r"}}}
+		s := &State{Document: doc, Feature: Level4}
+		e := &Entry{Kind: KindConfig, Config: &Config{Changes: changes, Secrets: []Secret{{Name: "a"}, {Name: "b"}}}}
+		if err := s.Authorize(s.rules(), acl.Identity{UID: 1000, User: "joe"}, e); err == nil || !strings.Contains(err.Error(), refusal) {
+			t.Errorf("Authorize() = %v, want %s", err, refusal)
+		}
+	}
+}
