@@ -91,7 +91,7 @@ func (d *Difference) needs(c *cib.Change) []Need {
 	before, had := cib.FindObject(&d.Before.Config, c.Kind, c.ID)
 	after, has := cib.FindObject(&d.After.Config, c.Kind, c.ID)
 	name := c.Kind + ":" + c.ID
-	if had && has && before.Equal(&after) && c.Place == cib.PlaceKeep {
+	if had && before.Equal(&after) && c.Place == cib.PlaceKeep {
 		return nil
 	}
 	kept := had && has && c.Place == cib.PlaceKeep
@@ -136,9 +136,7 @@ func (d *Difference) needs(c *cib.Change) []Need {
 		if has {
 			b = *after.Set
 		}
-		if !had { // the first property makes the set
-			a.ID = b.ID
-		}
+		a.ID = b.ID // the first property makes the set
 		list := marked([]cib.AttributeSet{a}, []cib.AttributeSet{b}, map[string]Need{"maintenance-mode": {ClusterMaintenance, nil}})
 		if has && len(list) > 0 {
 			x, y := a.Clone(), b.Clone()
@@ -262,7 +260,7 @@ func (d *Difference) constraint(before, after *cib.Constraint, name string) []Ne
 		if k == nil {
 			continue
 		}
-		byHand := k.Kind == cib.Location && k.Resource != "" && k.Pattern == "" && len(k.Sets) == 0 &&
+		byHand := k.Kind == cib.Location && k.Pattern == "" && len(k.Sets) == 0 &&
 			(k.ID == "cli-prefer-"+k.Resource || strings.HasPrefix(k.ID, "cli-ban-"+k.Resource+"-on-")) && (moved == "" || moved == k.Resource)
 		moves, moved = moves && byHand, k.Resource
 		part := cib.Configuration{Constraints: []cib.Constraint{*k}}

@@ -17,7 +17,7 @@ type effects struct {
 	sealed        map[string]bool // see Difference
 	private       cib.Private
 
-	open  map[string]Object // the owners of pairs that hold a password in the open, by id; nil until it is needed
+	open  map[string][]Object // see openSecrets; nil until it is needed
 	needs []explained
 }
 
@@ -148,7 +148,7 @@ func (x *effects) resource(id string) {
 	was, is := x.before.own(id), x.after.own(id)
 	existed, object := was.ID != "", x.after.within(id)
 	meta := metaOf(is)
-	rewritten := !existed || !sameButMeta(was, is)
+	rewritten := !sameButMeta(was, is)
 	for _, name := range meta.changedFrom(metaOf(was)) {
 		switch {
 		case !existed: // who may make a resource says in which state
@@ -175,6 +175,9 @@ func (x *effects) resource(id string) {
 	}
 	if x.ranked() && len(settings{}.sets(is.Utilization).changedFrom(settings{}.sets(was.Utilization))) > 0 {
 		x.need(ConfigWrite, nil, "the utilization of "+id+" takes the place of other resources")
+	}
+	if !slices.EqualFunc(was.Unknown, is.Unknown, func(a, b cib.Unknown) bool { return a.XML == b.XML }) {
+		x.need(ConfigWrite, nil, "an unknown element of "+id+" can mean anything once it is read from XML")
 	}
 	x.operations(was, is)
 	x.secrets(id)
@@ -250,7 +253,10 @@ func (x *effects) operations(was, is *cib.Resource) {
 }
 
 // delivery is a value that an agent gets under a name.
-type delivery struct{ agent, name, value, pair string }
+type delivery struct {
+	agent, name, value string
+	pair               string // the id of the pair; "" for a reference, which means the same wherever it stands
+}
 
 // deliveries lists what the agent of a resource is given, by the resource, its template and what it is part of.
 func (e *effective) deliveries(id string) (list []delivery) {
@@ -259,6 +265,9 @@ func (e *effective) deliveries(id string) (list []delivery) {
 	add := func(prefix string, s settings) {
 		for _, name := range slices.Sorted(maps.Keys(s)) {
 			for _, c := range s[name] {
+				if cib.IsReference(c.value) {
+					c.pair = ""
+				}
 				list = append(list, delivery{agent, prefix + name, c.value, c.pair})
 			}
 		}
@@ -281,43 +290,38 @@ func (x *effects) secrets(id string) {
 	had := map[delivery]bool{}
 	for _, d := range x.before.deliveries(id) {
 		had[d] = true
-		d.pair = ""
-		had[d] = had[d] || cib.IsReference(d.value)
 	}
 	for _, d := range x.after.deliveries(id) {
-		name, refers := strings.CutPrefix(d.value, cib.ReferencePrefix)
-		if refers {
-			d.pair = ""
-		}
 		if had[d] {
 			continue
 		}
-		why := "the agent of " + id + " would get it as " + d.name
+		name, refers := strings.CutPrefix(d.value, cib.ReferencePrefix)
 		if stored, ok := strings.CutPrefix(name, "store:"); refers && (!ok || !x.sealed[stored]) {
-			x.need(SecretRefer, Object{name}, why)
-		} else if owner := x.openSecrets()[d.pair]; !refers && owner != nil {
-			x.need(ConfigWrite, owner, "the agent of "+id+" would get its password as "+d.name)
+			x.need(SecretRefer, Object{name}, "the agent of "+id+" would get it as "+d.name)
+		}
+		for _, holder := range x.openSecrets()[d.pair] {
+			x.need(ConfigWrite, holder, "the agent of "+id+" would get its password as "+d.name)
 		}
 	}
 }
 
-// openSecrets returns the owners of the passwords that stand in the open, by the ids of their pairs. Ids are compared
-// and never values: a refusal must not confirm a guess.
-func (x *effects) openSecrets() map[string]Object {
+// openSecrets returns the objects that have a password in the open, as their own or borrowed, by the id of its pair.
+// Ids are compared and never values: a refusal must not confirm a guess.
+func (x *effects) openSecrets() map[string][]Object {
 	if x.open != nil {
 		return x.open
 	}
-	x.open = map[string]Object{}
+	x.open = map[string][]Object{}
 	c := &x.before.doc.Config
 	secrets := cib.NewSecrets(c, x.private)
 	cib.Objects(c, func(kind, id string, o cib.Object) {
 		for _, s := range secrets.In(&o) {
-			if s.Pair() == "" || x.open[s.Pair()] != nil {
-				continue
-			}
-			x.open[s.Pair()] = Object{kind + ":" + id}
+			holder := Object{kind + ":" + id}
 			if kind == cib.KindResource {
-				x.open[s.Pair()] = x.before.within(s.Owner)
+				holder = x.before.within(s.Owner)
+			}
+			if s.Pair() != "" {
+				x.open[s.Pair()] = append(x.open[s.Pair()], holder)
 			}
 		}
 	})
@@ -343,7 +347,7 @@ func (x *effects) constraints() {
 // constraint asks for the rights to the resources that a constraint is about, if it or what its names stand for differs.
 func (x *effects) constraint(before, after *cib.Constraint) {
 	was, is := x.before.named(before), x.after.named(after)
-	same := before != nil && after != nil && (&cib.Object{Constraint: before}).Equal(&cib.Object{Constraint: after})
+	same := (&cib.Object{Constraint: before}).Equal(&cib.Object{Constraint: after})
 	if same && slices.Equal(was, is) {
 		return
 	}
@@ -366,8 +370,11 @@ func (x *effects) constraint(before, after *cib.Constraint) {
 	if before != nil && before.Pattern != "" || k.Pattern != "" {
 		x.need(ConfigWrite, nil, "the pattern of "+k.ID+" may mean any resource")
 	}
-	if after != nil && after.Kind == cib.Ticket && oneOf(after.LossPolicy, "fence") {
+	if after != nil && oneOf(after.LossPolicy, "fence") {
 		x.need(FenceRequest, nil, "loss-policy=fence of "+k.ID+" has nodes fenced")
+	}
+	if after != nil && !slices.Equal(cmp.Or(before, &cib.Constraint{}).Extra, after.Extra) {
+		x.need(ConfigWrite, nil, "an unknown attribute of "+k.ID+" can mean anything once it is read from XML")
 	}
 }
 

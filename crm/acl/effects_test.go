@@ -286,6 +286,7 @@ func TestFailureNeeds(t *testing.T) {
 		{"db", nil, "[{fence:request []}]"},
 		{"web-1:0", nil, "[{node:standby []}]"},
 		{"web-2", nil, "[]"},
+		{"web-2", []string{"web-2", `<operations><op id="x" name="start" interval="0" on-fail="fence"/></operations>`}, "[]"},
 		{"web-2", []string{"op default", nv("on-fail", "fence")}, "[{fence:request []}]"},
 	} {
 		if got := fmt.Sprint(FailureNeeds(filled(t, row.places...), row.resource)); got != row.want {

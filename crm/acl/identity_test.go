@@ -95,3 +95,19 @@ func TestPolicy_Acts(t *testing.T) {
 		t.Errorf("a user outside the read group has %v", grants)
 	}
 }
+
+// A shipped role for some objects gives no right on the whole cluster, but to see status and configuration.
+func TestGrants_RoleForSomeObjects(t *testing.T) {
+	p := &Policy{Document: document(t, cluster)}
+	for verb, want := range map[Verb]bool{StatusRead: true, ConfigRead: true, AgentRead: false, ClusterMaintenance: false, ResourceStop: false} {
+		if _, err := p.Authorize(user("walter"), verb, nil, nil); (err == nil) != want {
+			t.Errorf("%s on the cluster: %v, want allowed %v", verb, err, want)
+		}
+	}
+}
+
+func TestVerb_Lookup(t *testing.T) {
+	if !IsVerb(ResourceStop) || IsVerb("fly") || Help(ResourceStop) != "stop a resource" || Help("fly") != "" {
+		t.Error("resource:stop must be a verb with its help, and fly none")
+	}
+}

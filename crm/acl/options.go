@@ -56,7 +56,7 @@ func (x *effects) operationNeeds(owner, task, name string, values []string) {
 		switch {
 		case name == "on-fail":
 			x.onFailNeeds(owner, task, value)
-		case name == "timeout" && stop && value != "":
+		case name == "timeout" && stop:
 			if ms, err := cib.ParseTimeout(value); err != nil || ms < minStopTimeoutMS {
 				x.need(FenceRequest, nil, "a stop of "+owner+" that takes longer than its timeout has the node fenced; give it 10s or more")
 			}

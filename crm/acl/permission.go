@@ -59,10 +59,7 @@ func marks(list []cib.ACLPermission, root *xmltree.Element) map[*xmltree.Element
 			if err != nil {
 				continue
 			}
-			found, err := path.Find(root)
-			if err != nil {
-				continue
-			}
+			found, _ := path.Find(root) // with an error there are none
 			for _, e := range found {
 				set(e)
 			}
@@ -71,7 +68,7 @@ func marks(list []cib.ACLPermission, root *xmltree.Element) map[*xmltree.Element
 		root.Each(func(e *xmltree.Element) bool {
 			id, _ := e.Attr("id")
 			_, has := e.Attr(p.Attribute)
-			if p.Reference != "" && id == p.Reference || p.ObjectType != "" && e.Name == p.ObjectType && (p.Attribute == "" || has) {
+			if p.Reference != "" && id == p.Reference || e.Name == p.ObjectType && (p.Attribute == "" || has) {
 				set(e)
 			}
 			return true
@@ -100,20 +97,24 @@ func writable(m map[*xmltree.Element]mark, e *xmltree.Element) bool {
 
 // Filter returns of a CIB as XML what permissions let id read: elements around it keep their id alone. ok = there is something.
 func (p *Policy) Filter(id Identity, data []byte) (out []byte, ok bool, err error) {
-	list := p.permissions(id)
-	if len(list) == 0 {
+	if !p.Reads(id) {
 		return nil, false, nil
 	}
 	root, err := xmltree.ParseXML(data, true)
 	if err != nil {
 		return nil, false, err
 	}
-	m := marks(list, root)
-	hideFailures(m, root)
-	if !prune(m, root) {
+	if !p.reduce(id, root) {
 		return nil, false, nil
 	}
 	return []byte(root.String()), true, nil
+}
+
+// reduce removes from a tree what id may not read, and reports whether anything is left.
+func (p *Policy) reduce(id Identity, root *xmltree.Element) bool {
+	m := marks(p.permissions(id), root)
+	hideFailures(m, root)
+	return prune(m, root)
 }
 
 // hideFailures denies the failures that the status tells of resources which are denied: they stand in attributes of nodes.
@@ -272,23 +273,26 @@ func (p *Policy) Permits(asker, id Identity, write bool, path string) (found int
 	if err != nil {
 		return 0, "", err
 	}
-	data := cibxml.Write(p.Document, cibxml.Options{NoDeclaration: true})
-	root, err := xmltree.Parse(data)
+	root, err := xmltree.Parse(cibxml.Write(p.Document, cibxml.Options{NoDeclaration: true}))
 	if err != nil {
 		return 0, "", err
 	}
 	elements := []*xmltree.Element{}
 	if _, no := p.Authorize(asker, ConfigRead, nil, nil); no == nil {
 		elements, err = x.Find(root)
-	} else if shown, ok, problem := p.Filter(asker, data); problem != nil || ok {
+	} else if shown := root.Copy(); p.reduce(asker, shown) {
 		elements, err = findShown(x, shown, root)
 	}
 	if err != nil {
 		return 0, "", err
 	}
 	m := marks(p.permissions(id), root)
+	may := readable
+	if write {
+		may = writable
+	}
 	for _, e := range elements {
-		if write && !writable(m, e) || !write && !readable(m, e) {
+		if !may(m, e) {
 			return len(elements), e.Path(), nil
 		}
 	}
@@ -296,12 +300,8 @@ func (p *Policy) Permits(asker, id Identity, write bool, path string) (found int
 }
 
 // findShown returns the elements below root that a path chooses in what somebody sees of it.
-func findShown(x *xmltree.XPath, shown []byte, root *xmltree.Element) (out []*xmltree.Element, err error) {
-	tree, err := xmltree.Parse(shown)
-	if err != nil {
-		return nil, err
-	}
-	list, err := x.Find(tree)
+func findShown(x *xmltree.XPath, shown, root *xmltree.Element) (out []*xmltree.Element, err error) {
+	list, err := x.Find(shown)
 	if err != nil {
 		return nil, err
 	}

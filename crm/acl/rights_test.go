@@ -158,3 +158,23 @@ func TestAuthorize_FirstRefusal(t *testing.T) {
 		t.Errorf("Authorize() = %v", err)
 	}
 }
+
+// The answer names the rule that allows a change. Changes that rights allow and that cannot be made excuse no others.
+func TestAuthorize_RightsBesidePermissions(t *testing.T) {
+	p := permitting(t, "read /cib")
+	p.Document.Config.Roles[0].Rights = []cib.ACLRight{{Verb: "admin", On: "b*"}}
+	ask := func(changes ...cib.Change) (string, error) {
+		after, err := cib.Apply(p.Document, changes[:1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p.Authorize(user("joe"), ConfigWrite, nil, &Difference{Before: p.Document, After: after, Changes: changes})
+	}
+	removal := func(id string) cib.Change { return cib.Change{Kind: cib.KindResource, ID: id} }
+	if rule, err := ask(removal("b")); rule != "role r1 of user joe on b*" {
+		t.Errorf("a change of his own: %q, %v", rule, err)
+	}
+	if _, err := ask(removal("a"), removal("b-none")); err == nil {
+		t.Error("a foreign resource is removed beside one that is not there")
+	}
+}

@@ -87,7 +87,7 @@ func newEffective(doc *cib.Document) *effective {
 	e := &effective{doc: cib.Resolve(doc), resources: map[string]*cib.Resource{}, parents: map[string]*cib.Resource{}, stands: map[string][]string{}}
 	cib.EachResource(&e.doc.Config, func(r, parent *cib.Resource) {
 		if e.resources[r.ID] != nil {
-			return // the change is refused for the id
+			return // the change is refused for the id; keeping the first one leaves no cycle among the parents
 		}
 		e.order = append(e.order, r.ID)
 		e.resources[r.ID], e.parents[r.ID] = r, parent
@@ -106,7 +106,7 @@ func newEffective(doc *cib.Document) *effective {
 
 // lineage lists a resource and what it is part of.
 func (e *effective) lineage(id string) (list []*cib.Resource) {
-	for r := e.resources[id]; r != nil && !slices.Contains(list, r); r = e.parents[r.ID] {
+	for r := e.resources[id]; r != nil; r = e.parents[r.ID] {
 		list = append(list, r)
 	}
 	return list
@@ -116,10 +116,8 @@ func (e *effective) lineage(id string) (list []*cib.Resource) {
 func (e *effective) within(id string) Object {
 	id, _, _ = strings.Cut(id, ":")
 	out := Object{id}
-	for _, r := range e.lineage(id) {
-		if r.ID != id {
-			out = append(out, r.ID)
-		}
+	for r := e.parents[id]; r != nil; r = e.parents[r.ID] {
+		out = append(out, r.ID)
 	}
 	return out
 }
@@ -145,10 +143,8 @@ func metaOf(r *cib.Resource) settings { return settings{}.attributes(r.Extra).se
 // inherited has the meta-attributes of a resource with those of what it is part of, and the defaults.
 func (e *effective) inherited(id string) settings {
 	s := metaOf(e.own(id))
-	for _, r := range e.lineage(id) {
-		if r.ID != id {
-			s.sets(r.Meta)
-		}
+	for r := e.parents[id]; r != nil; r = e.parents[r.ID] {
+		s.sets(r.Meta)
 	}
 	return s.sets(e.doc.Config.ResourceDefaults)
 }

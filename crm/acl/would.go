@@ -69,7 +69,7 @@ func perform(c *cib.Configuration, verb Verb, name string) bool {
 	option := func(option, value, other string) bool {
 		found := false
 		cib.EachResource(c, func(r, _ *cib.Resource) {
-			if r.ID == name && !found {
+			if r.ID == name {
 				found = true
 				if old, _ := cib.Value(r.Meta, option); old == value {
 					value = other
@@ -110,7 +110,7 @@ func perform(c *cib.Configuration, verb Verb, name string) bool {
 	case ClusterMaintenance:
 		value := "true"
 		for i := range c.Properties {
-			if old, ok := cib.Value(c.Properties[i:i+1], "maintenance-mode"); ok && old == value {
+			if old, _ := cib.Value(c.Properties[i:i+1], "maintenance-mode"); old == value {
 				value = "false"
 			}
 		}
