@@ -785,17 +785,16 @@ func parseRecord(line []byte) (record, error) {
 	if err := d.Decode(&fields); err != nil {
 		return record{}, fmt.Errorf("not a JSON object: %w", err)
 	}
-	again, err := canonical(fields)
-	if err != nil || !bytes.Equal(again, line) {
+	again, _ := canonical(fields) // what was decoded can be encoded
+	if !bytes.Equal(again, line) {
 		return record{}, errors.New("not in canonical form")
 	}
 	text := func(name string) string { s, _ := fields[name].(string); return s }
 	r := record{prev: text("prev"), event: text("event"), node: text("node")}
 	r.data, _ = fields["data"].(map[string]any)
-	if at, err := time.Parse(time.RFC3339Nano, text("ts")); err == nil {
-		r.time = at
-	}
+	r.time, _ = time.Parse(time.RFC3339Nano, text("ts")) // a wrong time is the zero time
 	number, _ := fields["seq"].(json.Number)
+	var err error
 	r.seq, err = strconv.ParseUint(string(number), 10, 64)
 	if err != nil || r.seq == 0 {
 		return record{}, errors.New("no record number")
@@ -808,8 +807,7 @@ func parseRecord(line []byte) (record, error) {
 	}
 	hash := text("hash")
 	delete(fields, "hash")
-	bare, err := canonical(fields)
-	if err != nil || lineHash(bare) != hash {
+	if bare, _ := canonical(fields); lineHash(bare) != hash {
 		return record{}, errors.New("the hash does not match the record")
 	}
 	return r, nil

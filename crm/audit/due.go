@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -54,12 +55,9 @@ func (d *dues) look(r *record) {
 	actor, _ := r.data["actor"].(string)
 	switch r.event {
 	case "change-intent":
-		near := slices.ContainsFunc(d.open, func(x Due) bool { return intent{actor, r.time}.leadsTo(&x) })
-		if near && d.intents == nil {
-			d.intents = map[int64]intent{}
-		}
-		if near {
-			d.intents[int64(r.seq)] = intent{actor, r.time}
+		i := intent{actor, r.time}
+		if slices.ContainsFunc(d.open, func(x Due) bool { return i.leadsTo(&x) }) {
+			d.intents[int64(r.seq)] = i
 		}
 	case "change":
 		if r.data["unknown"] == true {
@@ -87,15 +85,12 @@ func (i intent) leadsTo(x *Due) bool {
 // missing lists what has no record. An intent without an outcome serves one change: its node may have died between the
 // two. What is older than the log is left out, since the log may have been pruned, or be that of a node which came later.
 func (d *dues) missing() (out []Due) {
+	oldestFirst := slices.Sorted(maps.Keys(d.intents))
 	for _, x := range d.open {
-		best := int64(0)
-		for seq, i := range d.intents {
-			if i.leadsTo(&x) && (best == 0 || seq < best) {
-				best = seq
-			}
-		}
-		delete(d.intents, best)
-		if best == 0 && x.Time.After(d.first) && (x.Began.IsZero() || x.Began.After(d.first)) {
+		at := slices.IndexFunc(oldestFirst, func(seq int64) bool { return d.intents[seq].leadsTo(&x) })
+		if at >= 0 {
+			oldestFirst = slices.Delete(oldestFirst, at, at+1)
+		} else if x.Time.After(d.first) && (x.Began.IsZero() || x.Began.After(d.first)) {
 			out = append(out, x)
 		}
 	}

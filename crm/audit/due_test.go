@@ -71,6 +71,14 @@ func TestVerify_WhatIsDue(t *testing.T) {
 		{"a change with its number", []Due{fencing}, []timed{{1001, "change", data{"index": 9}}}, "9"},
 		{"that of another node", []Due{fencing}, []timed{{1001, "fence-start", data{"operation": "off", "target": "c"}}}, "9"},
 		{"a question to the device", []Due{fencing}, []timed{{1001, "fence-run", data{"operation": "status", "target": "b"}}}, "9"},
+		{"other questions to it", []Due{fencing}, []timed{{1001, "fence-run", data{"operation": "list", "target": "b"}},
+			{1001, "fence-run", data{"operation": "monitor", "target": "b"}}}, "9"},
+		{"a fencing is no record of a change", []Due{{Index: 7, Time: second(1000), Actor: "uid:5"}}, []timed{{1000, "fence-start", data{"operation": "off", "target": ""}}}, "7"},
+		{"an accepted write serves only what may be one", []Due{revision}, []timed{{10, "change", data{"actor": "uid:5", "own": true}}}, "7"},
+		{"a fencing that began after the log did", []Due{fencing}, nil, "9"},
+		{"a change takes the oldest intent, and leaves the later one to a later change", []Due{revision, {Index: 8, Time: second(1020), Actor: "uid:5"}},
+			[]timed{{980, "change-intent", data{"actor": "uid:5"}}, intent}, ""},
+		{"the intent of one user serves no other", []Due{{Index: 6, Time: second(999), Actor: "uid:6"}, revision}, []timed{intent}, "6"},
 		{"an earlier and a later fencing", []Due{fencing}, []timed{{1, "fence-start", data{"operation": "off", "target": "b"}}, {2000, "fence-run", data{"operation": "off", "target": "b"}}}, "9"},
 	} {
 		a, err := logOf(t, row.log...).Ask(Query{Verify: true, Due: row.due})

@@ -78,7 +78,7 @@ func verify(dir string, expect Expect, each func(Record) error) (Report, error) 
 	if err != nil {
 		return Report{}, err
 	}
-	v := verifier{expect: expect, each: each, prev: zeroHash, dues: dues{open: slices.Clone(expect.Due)}}
+	v := verifier{expect: expect, each: each, prev: zeroHash, dues: dues{open: slices.Clone(expect.Due), intents: map[int64]intent{}}}
 	for _, name := range names {
 		if err := v.file(dir, name); err != nil {
 			return v.report, err
@@ -207,7 +207,7 @@ func (v *verifier) line(line []byte, whole bool) error {
 	if len(v.torn) > 0 {
 		n := r.number("bytes")
 		sum, _ := r.data["sha256"].(string)
-		if !r.recovers(v.start, v.offset) || n < 1 || n > int64(len(v.torn)) || lineHash(v.torn[:n]) != sum || r.data["file"] != v.name {
+		if !r.recovers(v.start, v.offset) || n < 1 || lineHash(v.torn[:n]) != sum || r.data["file"] != v.name {
 			v.offset = v.start
 			return v.bad("%s", v.why)
 		}
