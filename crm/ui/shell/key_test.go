@@ -9,6 +9,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/transport"
+	"github.com/quorate/quorate/transport/keyring"
 )
 
 func TestKeyStatus(t *testing.T) {
@@ -33,6 +37,45 @@ func TestKeyStatus(t *testing.T) {
 	for _, want := range []string{"Quorate CA 7f", "2026-03-1", "2060-03-1", "signs"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing in:\n%s", want, out)
+		}
+	}
+}
+
+// Replacing the CA names each client that must renew its certificate, and each that a second replacement locks out.
+func TestKeyRotate_NamesWhoMustRenew(t *testing.T) {
+	c := newCluster(t).online()
+	now := time.Now()
+	id, err := transport.NewClusterID(rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	authority := func(made time.Time) []byte {
+		ca, err := keyring.NewCA(id, made, rand.Reader)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return ca.Certificate()
+	}
+	for name, age := range map[string]time.Duration{"new": time.Hour, "old": 3 * time.Hour, "oldest": 5 * time.Hour} {
+		c.apply(&command.Entry{Kind: command.KindAccessAdd, Time: now.Add(-age).UnixMilli(),
+			AccessAdd: &command.Access{ID: name + "-id", Name: name, Key: []byte(name), Issued: now.Add(-age).Unix(), Expires: now.Add(time.Hour).Unix()}})
+	}
+	st := *c.now()
+	st.CAs = [][]byte{authority(now.Add(-2 * time.Hour)), authority(now.Add(-4 * time.Hour))}
+	c.mu.Lock()
+	c.state = &st
+	c.mu.Unlock()
+
+	for line := range strings.Lines(c.must("access", "list")) {
+		name, _, _ := strings.Cut(line, " ")
+		if strings.Contains(line, "soon") != (name == "old") || strings.Contains(line, "now") != (name == "oldest") {
+			t.Errorf("crm access list has the line %q", line)
+		}
+	}
+	code, _, errs := c.crm("key", "rotate", "--ca")
+	for _, want := range []string{"new must renew the certificate new-id: it works until", "old is locked out", "oldest is locked out"} {
+		if code != 0 || !strings.Contains(errs, want) {
+			t.Errorf("crm key rotate --ca: exit %d: %s, want %q", code, errs, want)
 		}
 	}
 }
