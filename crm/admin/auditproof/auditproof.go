@@ -86,9 +86,8 @@ func compareFolder(ctx context.Context, cl *client.Client, dir string, until tim
 	for _, a := range list {
 		has := map[uint64]audit.Record{}
 		for _, line := range a.Lines {
-			if r, err := audit.Parse([]byte(line)); err == nil {
-				has[r.Seq] = r
-			}
+			r, _ := audit.Parse([]byte(line)) // what is no record has the number 0, which nobody asks for
+			has[r.Seq] = r
 		}
 		first, last, next := has[rep.First.Seq], has[rep.Last.Seq], has[rep.Last.Seq+1]
 		switch {
@@ -102,15 +101,15 @@ func compareFolder(ctx context.Context, cl *client.Client, dir string, until tim
 		node = a.Label()
 	}
 	for name, head := range st.AuditHeads {
-		if hash, err := audit.HashOf(dir, head.Seq); err == nil && hash == head.Hash {
+		if hash, _ := audit.HashOf(dir, head.Seq); hash != "" && hash == head.Hash {
 			return fmt.Sprintf("It is the log of %s: record %d is the one that the cluster knows.", name, head.Seq), nil
 		}
 	}
-	head, known := st.AuditHeads[cmp.Or(node, rep.Last.Node)]
+	head := st.AuditHeads[cmp.Or(node, rep.Last.Node)] // of a log that the cluster does not know, its number is 0
 	switch {
-	case known && head.Seq >= rep.First.Seq && head.Seq <= rep.Last.Seq:
+	case head.Seq >= rep.First.Seq && head.Seq <= rep.Last.Seq:
 		return "", &audit.BadRecord{Seq: head.Seq, Reason: "the cluster has seen another record with this number"}
-	case known && head.Seq > rep.Last.Seq && until.IsZero():
+	case head.Seq > rep.Last.Seq && until.IsZero():
 		return "", &audit.BadRecord{Seq: rep.Last.Seq + 1, Reason: fmt.Sprintf("missing: the cluster has seen record %d of this log; if the folder was copied before that, say when with --until", head.Seq)}
 	case node != "":
 		return fmt.Sprintf("It is the log of %s, as far as the cluster has it.", node), nil

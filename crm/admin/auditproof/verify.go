@@ -89,8 +89,8 @@ func addExpectations(ctx context.Context, cl *client.Client, expect *audit.Expec
 		return "", fmt.Errorf("it knows no record of %s yet", l.Node)
 	}
 	expect.Heads = append(expect.Heads, audit.Head{Seq: head.Seq, Hash: head.Hash})
-	list, err := cl.Audits(ctx, audit.Query{Node: l.Node, Newest: true})
-	if err == nil && len(list) == 1 && list[0].Newest != nil {
+	list, _ := cl.Audits(ctx, audit.Query{Node: l.Node, Newest: true}) // without an answer the head alone tells
+	if len(list) == 1 && list[0].Newest != nil {
 		expect.Written = *list[0].Newest
 	}
 	return fmt.Sprintf("Record %d is the one that the cluster knows.", head.Seq), nil

@@ -164,6 +164,7 @@ func TestVerify_OwnLog(t *testing.T) {
 		{"whole", func(*daemon) {}, known + "0"},
 		{"no daemon", func(d *daemon) { d.refuses = "connection" }, "Not compared with the cluster: no daemon"},
 		{"no state", func(d *daemon) { d.refuses = api.PathState }, "Not compared with the cluster: "},
+		{"no answer about the log", func(d *daemon) { d.refuses = api.PathAudits }, known + "0"},
 		{"no head", func(d *daemon) { clear(d.state.AuditHeads) }, "Not compared with the cluster: it knows no record of a"},
 		{"another head", func(d *daemon) { d.state.AuditHeads["a"] = other.head(2) }, "fails: record 2"},
 		{"cut before what the daemon wrote", func(d *daemon) { d.own = newest }, "fails: record 4: missing: the daemon"},
@@ -182,6 +183,11 @@ func TestVerify_OwnLog(t *testing.T) {
 		if got := outcome(t, d, Folder{Dir: log.dir}); !strings.HasPrefix(got, row.want) {
 			t.Errorf("%s: %q, want %q", row.name, got, row.want)
 		}
+	}
+	nameless := newDaemon()
+	nameless.refuses, nameless.copies = api.PathLocal, []audit.Answer{{Node: "b", Keeper: "c", Bad: "cut"}}
+	if got := outcome(t, nameless, Folder{Dir: log.dir}); !strings.HasPrefix(got, "Not compared") || strings.Contains(got, "knows no record") {
+		t.Errorf("without the name of the node: %q, want no comparison, with that cause", got)
 	}
 	if got := outcome(t, newDaemon(), Folder{Dir: t.TempDir()}); !strings.Contains(got, "no record at all") {
 		t.Errorf("an empty folder: %q", got)
@@ -213,6 +219,8 @@ func TestVerify_FolderFromElsewhere(t *testing.T) {
 		{name: "the head is in it", heads: heads{"n": log.head(2)}, want: "It is the log of n: record 2"},
 		{name: "another head", heads: heads{"a": rewritten.head(2)}, want: "fails: record 2: the cluster has seen another record"},
 		{name: "a later head", heads: heads{"a": log.head(4)}, want: "fails: record 4: missing: the cluster has seen record 4"},
+		{name: "a head without a hash, which it does not reach", heads: heads{"n": {Seq: 9}}, want: unknown},
+		{name: "a line that is no record", answers: []audit.Answer{{Node: "n", Lines: []string{"x"}}}, want: unknown},
 		{name: "a head before its first record", heads: heads{"a": {Hash: "x"}}, want: unknown},
 	} {
 		d := newDaemon()
@@ -224,6 +232,22 @@ func TestVerify_FolderFromElsewhere(t *testing.T) {
 	for _, refuses := range []string{"connection", api.PathState} {
 		if got := outcome(t, &daemon{refuses: refuses}, Folder{Dir: log.dir, Elsewhere: true}); !strings.HasPrefix(got, unproved) {
 			t.Errorf("without %s: %q", refuses, got)
+		}
+	}
+}
+
+// Without the logs or the state there is no verdict, rather than one about nothing.
+func TestAskAll_WithoutAnswers(t *testing.T) {
+	for _, refuses := range []string{api.PathAudits, api.PathState} {
+		d := newDaemon()
+		d.refuses = refuses
+		cl, err := d.connect()
+		if err != nil {
+			t.Fatal(err)
+		}
+		state := func(ctx context.Context) (*command.State, error) { return cl.State(ctx, false) }
+		if logs, err := AskAll(t.Context(), cl, audit.Query{Verify: true}, state); err == nil {
+			t.Errorf("without %s: AskAll() = %+v", refuses, logs)
 		}
 	}
 }
