@@ -9,6 +9,24 @@ import (
 // TicketExpires is the attribute in which a ticket manager such as booth says, in seconds since 1970, when its lease ends.
 const TicketExpires = "expires"
 
+// The attribute TicketMode has the value TicketManual for a manual ticket of booth, whose expiry means nothing.
+const (
+	TicketMode   = "booth-mode"
+	TicketManual = "manual"
+)
+
+// OfBooth reports whether the ticket has the attributes that booth writes.
+func (t *TicketState) OfBooth() bool {
+	return t.Get("owner") != "" && t.Get("term") != "" && t.Get(TicketExpires) != ""
+}
+
+// Volatile reports whether the ticket is granted by a ticket manager, which may give it to another site while this one
+// is down. Such a grant does not outlive a cold start.
+func (t *TicketState) Volatile() bool {
+	_, leased := t.Lease()
+	return leased || IsTrue(t.Granted) && t.Get(TicketMode) == TicketManual
+}
+
 // Get returns an attribute of the ticket, or "" if it has none of that name.
 func (t *TicketState) Get(name string) string {
 	if field := t.field(name); field != nil {
@@ -48,7 +66,7 @@ func (t *TicketState) field(name string) *string {
 func (t *TicketState) Lease() (end time.Time, ok bool) {
 	const lastSecond = 253402300799 // of the year 9999
 	seconds, err := strconv.ParseInt(t.Get(TicketExpires), 10, 64)
-	return time.Unix(min(seconds, lastSecond), 0), err == nil && seconds > 0 && IsTrue(t.Granted)
+	return time.Unix(min(seconds, lastSecond), 0), err == nil && seconds > 0 && IsTrue(t.Granted) && t.Get(TicketMode) != TicketManual
 }
 
 // Expired reports whether the ticket is granted with an expiry that has passed.

@@ -15,7 +15,7 @@ import (
 type ticketLeases struct {
 	n    *Node
 	term uint64 // in which the leader has looked for a cold start
-	// void are the expiries, by ticket, of the grants from before a cold start that are not revoked or renewed yet.
+	// void are the expiries, by ticket, of the grants and of booth's records from before a cold start that are still there.
 	void map[string]string
 	// again is when revocations may be proposed the next time.
 	again membership.Instant
@@ -24,7 +24,7 @@ type ticketLeases struct {
 // due lists the tickets to revoke.
 func (l *ticketLeases) due() (list []cib.TicketState) {
 	for _, t := range l.n.con.state.Document.Status.Tickets {
-		if _, leased := t.Lease(); !leased || l.void[t.ID] != t.Get(cib.TicketExpires) {
+		if !t.Volatile() && !t.OfBooth() || l.void[t.ID] != t.Get(cib.TicketExpires) {
 			delete(l.void, t.ID)
 		}
 		if l.void[t.ID] != "" || t.Expired(l.n.wall) {
@@ -56,13 +56,29 @@ func (l *ticketLeases) revoke() bool {
 		if !t.Expired(n.wall) {
 			reason = "it was not renewed since the whole cluster was down"
 		}
-		n.note(Warn, "a ticket is revoked", "ticket", t.ID, "reason", reason)
-		t.Granted = "false"
-		e := n.con.state.TicketEntry(&t, command.TicketUpdate{Names: []string{"granted"}, IfExpires: t.Get(cib.TicketExpires)}, n.wall)
+		if cib.IsTrue(t.Granted) {
+			n.note(Warn, "a ticket is revoked", "ticket", t.ID, "reason", reason)
+		}
+		update := command.TicketUpdate{Names: []string{"granted"}, IfExpires: t.Get(cib.TicketExpires)}
+		if l.void[t.ID] != "" && t.OfBooth() {
+			update.Names = append(update.Names, boothRecord(&t)...)
+		}
+		e := n.con.state.TicketEntry(&cib.TicketState{ID: t.ID, Granted: "false"}, update, n.wall)
 		e.Actor, e.Time = "cluster", wallMS(n.wall)
 		n.con.proposeOwn(n.now, e)
 	}
 	return true
+}
+
+// boothRecord names the attributes that booth and geostore have written. booth relies on their loss in a cold start: if it
+// finds its own site as the owner of a manual ticket, it grants that again, whichever site has it by then.
+func boothRecord(t *cib.TicketState) (names []string) {
+	for _, a := range t.Extra {
+		if a.Name != cib.TicketMode {
+			names = append(names, a.Name)
+		}
+	}
+	return names
 }
 
 // coldStart reports whether no node that runs services has been up all the time.

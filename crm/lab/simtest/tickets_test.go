@@ -9,14 +9,24 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
+// manualTicket stands for the lease of a manual ticket of booth, whose expiry has passed from the start.
+const manualTicket time.Duration = -1
+
 // grant has the ticket granted for a time from now on, or by hand with 0, and gives the cluster a moment.
 func (w *world) grant(lease time.Duration) {
 	t := cib.TicketState{ID: "site", Granted: "true"}
 	if lease > 0 {
 		t.Set(cib.TicketExpires, strconv.FormatInt(epoch.Add(w.now+lease).Unix(), 10))
 	}
+	if lease == manualTicket {
+		t.Set(cib.TicketExpires, "1")
+		t.Set(cib.TicketMode, cib.TicketManual)
+		t.Set("owner", "7")
+		t.Set("term", "0")
+	}
+	names := []string{"granted", cib.TicketExpires, cib.TicketMode, "owner", "term"}
 	w.operator.do("grant", func(s *command.State) *command.Entry {
-		return s.TicketEntry(&t, command.TicketUpdate{Names: []string{"granted", cib.TicketExpires}}, epoch)
+		return s.TicketEntry(&t, command.TicketUpdate{Names: names}, epoch)
 	}, nil)
 	w.run(w.now + 5*time.Second)
 }
@@ -52,9 +62,9 @@ func TestTicket_Expires(t *testing.T) {
 	})
 }
 
-// A lease outlives the restart of all node processes, and not that of all machines. A grant by hand outlives both.
+// A grant by booth outlives the restart of all node processes, and not that of all machines. A grant by hand outlives both.
 func TestTicket_ColdStart(t *testing.T) {
-	for _, lease := range []time.Duration{time.Hour, 0} {
+	for _, lease := range []time.Duration{time.Hour, manualTicket, 0} {
 		withTicket(t, lease, func(w *world, runs func() bool) {
 			for _, m := range w.machines {
 				m.kill(true)
@@ -69,6 +79,13 @@ func TestTicket_ColdStart(t *testing.T) {
 			w.run(w.now + 30*time.Second)
 			started := w.ledger.row("solo").began != began
 			w.want(started == (lease == 0), "after a cold start with a lease of %v the service was started: %v", lease, started)
+			owner := "unknown"
+			w.operator.do("look", func(s *command.State) *command.Entry {
+				owner = s.Document.Status.Tickets[0].Get("owner")
+				return s.TicketEntry(&cib.TicketState{ID: "site"}, command.TicketUpdate{Names: []string{"standby"}}, epoch)
+			}, nil)
+			w.run(w.now + 5*time.Second)
+			w.want(owner == "", "after a cold start booth would find the owner %q", owner)
 		})
 	}
 }

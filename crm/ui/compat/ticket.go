@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin/booth"
 	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
@@ -130,7 +131,7 @@ func (o *ticketOptions) request(t *cib.TicketState) (*ops.Request, error) {
 	case granting && !o.force:
 		return nil, coded(exitNoPermission, "Ticket modification not allowed: this tool cannot know whether '%s' is granted to another site; check that it is not, and say --force", o.id)
 	}
-	r := &ops.Request{Target: ops.Ticket, Order: o.what, Names: []string{o.id}, Attributes: o.changes}
+	r := &ops.Request{Target: ops.Ticket, Order: o.what, Names: []string{o.id}, Attributes: booth.WithMode(booth.ConfigDir, o.id, o.changes)}
 	if o.what == "cleanup" {
 		r.Order = "delete"
 	}
