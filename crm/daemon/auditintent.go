@@ -55,14 +55,14 @@ func writeIntent(ctx context.Context, write intentWriter, data map[string]any, u
 }
 
 // needsNoRecord reports whether the safety or recovery of services may hang on an entry: fencing and its confirmation, the
-// revocation of tickets, and what agents and their handlers write as root.
+// revocation and renewal of tickets, and what agents and their handlers write as root.
 func needsNoRecord(s *command.State, e *command.Entry) bool {
 	byRoot := e.Actor == "uid:0" || e.Who != nil && e.Who.Owner
 	switch e.Kind {
 	case command.KindAttributes, command.KindConfirmDown, command.KindConfirmStopped:
 		return true
 	case command.KindTickets:
-		return !slices.ContainsFunc(e.Tickets, func(t cib.TicketState) bool { return cib.IsTrue(t.Granted) && !cib.IsTrue(t.Standby) })
+		return !slices.ContainsFunc(e.Tickets, func(t cib.TicketState) bool { return usable(&t) && !renews(s, &t) })
 	case command.KindForget, command.KindFail, command.KindMemberRemove:
 		return byRoot
 	case command.KindConfig:
@@ -71,6 +71,16 @@ func needsNoRecord(s *command.State, e *command.Entry) bool {
 	default:
 		return false
 	}
+}
+
+func usable(t *cib.TicketState) bool { return cib.IsTrue(t.Granted) && !cib.IsTrue(t.Standby) }
+
+// renews reports whether a ticket is a lease that the site has already. If its renewal were refused, the cluster would
+// stop the services while booth keeps the ticket from the other site.
+func renews(s *command.State, t *cib.TicketState) bool {
+	return t.Volatile() && s != nil && slices.ContainsFunc(s.Document.Status.Tickets, func(old cib.TicketState) bool {
+		return old.ID == t.ID && old.Volatile() && usable(&old)
+	})
 }
 
 // ofAgents reports whether a change has the form of those that agents make: permanent attributes of a node, properties

@@ -53,6 +53,10 @@ func TestWriteIntent(t *testing.T) {
 func TestUrgent(t *testing.T) {
 	doc := &cib.Document{Config: cib.Configuration{Nodes: []cib.Node{{ID: "1", Name: "a"}}}}
 	cib.SetValue(&doc.Config, &doc.Config.Properties, cib.BootstrapSet, "fencing-enabled", "true")
+	lease := func(id string) []cib.TicketState {
+		return []cib.TicketState{{ID: id, Granted: "true", Extra: []cib.Attr{{Name: cib.TicketExpires, Value: "100"}}}}
+	}
+	doc.Status.Tickets = lease("held")
 	change := func(edit func(c *cib.Configuration)) command.Entry {
 		after := doc.Clone()
 		edit(&after.Config)
@@ -73,6 +77,9 @@ func TestUrgent(t *testing.T) {
 		{"clearstate", command.Entry{Kind: command.KindConfirmDown}, "uid:0 uid:5"},
 		{"a revocation", command.Entry{Kind: command.KindTickets, Tickets: []cib.TicketState{{Granted: "false"}, {Granted: "true", Standby: "true"}}}, "uid:0 uid:5"},
 		{"a grant beside it", command.Entry{Kind: command.KindTickets, Tickets: []cib.TicketState{{Granted: "false"}, {Granted: "true"}}}, ""},
+		{"a renewal", command.Entry{Kind: command.KindTickets, Tickets: lease("held")}, "uid:0 uid:5"},
+		{"a new lease", command.Entry{Kind: command.KindTickets, Tickets: lease("other")}, ""},
+		{"a lease is made endless", command.Entry{Kind: command.KindTickets, Tickets: []cib.TicketState{{ID: "held", Granted: "true"}}}, ""},
 		{"a cleanup", command.Entry{Kind: command.KindForget}, "uid:0"},
 		{"a certificate", command.Entry{Kind: command.KindAccessAdd}, ""},
 		{"a permanent attribute", change(mark), "uid:0"},
