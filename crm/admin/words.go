@@ -17,7 +17,7 @@ func Some(list []string) string {
 
 // Clock writes a time of today, or a date.
 func Clock(t time.Time) string {
-	if t = t.Local(); time.Since(t) > 20*time.Hour {
+	if t = t.Local(); time.Since(t).Abs() > 20*time.Hour {
 		return t.Format(time.DateTime)
 	}
 	return t.Format(time.TimeOnly)

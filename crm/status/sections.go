@@ -2,7 +2,6 @@ package status
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -84,28 +83,21 @@ func ticketState(t *model.Ticket) string {
 	return "revoked"
 }
 
-// sortedTickets lists the tickets by name.
-func sortedTickets(c *model.Cluster) []*model.Ticket {
-	list := make([]*model.Ticket, 0, len(c.Tickets))
-	for _, t := range c.Tickets {
-		list = append(list, t)
-	}
-	slices.SortFunc(list, func(a, b *model.Ticket) int { return strings.Compare(a.ID, b.ID) })
-	return list
-}
-
 func (p *printer) tickets() {
 	if len(p.c.Tickets) == 0 {
 		return
 	}
 	p.section("Tickets")
-	for _, t := range sortedTickets(p.c) {
+	for _, t := range p.c.SortedTickets() {
 		line := t.ID + ": " + ticketState(t)
 		if t.Standby {
 			line += " [standby]"
 		}
 		if t.LastGranted > 0 {
 			line += " last-granted='" + p.localTime(t.LastGranted) + "'"
+		}
+		if p.o.Expiry && t.Expires > 0 {
+			line += " expires='" + p.localTime(t.Expires) + "'"
 		}
 		p.item(1, line)
 	}

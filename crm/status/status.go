@@ -51,6 +51,7 @@ type Options struct {
 	Sentences  bool // Failures as sentences, not as records
 	Degraded   bool // what is active and might fail soon is marked
 	Tickets    bool
+	Expiry     bool // Tickets with the end of their grant, which crm_mon does not show
 	Bans       bool
 	BanPrefix  string // of the constraints that Bans shows; "" = all
 	Fencing    []FencingEvent

@@ -421,7 +421,7 @@ func (x *xmlWriter) tickets() {
 		return
 	}
 	x.Open("tickets")
-	for _, t := range sortedTickets(x.c) {
+	for _, t := range x.c.SortedTickets() {
 		a := attributes{"id", t.ID, "status", ticketState(t)}
 		a.flag("standby", t.Standby)
 		if t.LastGranted > 0 {

@@ -31,7 +31,7 @@ func (b fakeBackend) Local() api.Local {
 }
 
 func (b fakeBackend) Metadata(_ context.Context, agent string) ([]byte, error) {
-	if agent != "ocf:test:Dummy" && agent != "stonith:fence_test" {
+	if agent != "ocf:test:Dummy" && agent != "ocf:test:booth-site" && agent != "stonith:fence_test" {
 		return nil, &server.NotFoundError{Message: "no agent " + agent}
 	}
 	return []byte(testAgent), nil

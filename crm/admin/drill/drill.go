@@ -21,6 +21,8 @@ import (
 type Scenario struct {
 	Name string
 	Lost []string // nodes
+	// Ticket is one that the site loses, if any.
+	Ticket string
 	// NoQuorum says that what is left has none.
 	NoQuorum bool
 	// Before is the time until what is left begins to act: the loss is noticed, and the lost nodes are fenced.
@@ -48,6 +50,8 @@ type Result struct {
 	Services []Service `json:"services"`
 	// Gone are the services that ran before and do not come back.
 	Gone []string `json:"gone"`
+	// Tickets are those that the site loses.
+	Tickets []TicketLoss `json:"tickets,omitempty"`
 }
 
 // Online returns the input with all nodes there, as if they had just started.
@@ -93,6 +97,10 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	tickets, err := loseTickets(f, c, known, s)
+	if err != nil {
+		return nil, err
+	}
 	outages := map[[2]string]*forecast.Outage{} // by service and node
 	for i := range f.Outages {
 		outages[[2]string{f.Outages[i].Service, f.Outages[i].Node}] = &f.Outages[i]
@@ -102,6 +110,7 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 		return nil, err
 	}
 	out := &Result{Scenario: s.Name, Lost: append([]string{}, s.Lost...), Quorate: !s.NoQuorum, Services: []Service{}, Gone: []string{}}
+	out.Tickets = tickets
 	for _, id := range before.order {
 		v := Service{Resource: id, Before: before.of[id], After: slices.DeleteFunc(after.of[id], func(place string) bool {
 			return slices.Contains(s.Lost, strings.TrimSuffix(place, promotedMark)) // what runs on a node that could not be fenced is no service

@@ -71,6 +71,8 @@ type Forecast struct {
 	Outages []Outage
 	// Up says, by the id in the configuration, how long after the first decision the last start or promotion has ended.
 	Up map[string]Span
+	// Whole is how long all transitions take.
+	Whole Span
 }
 
 // Of makes the forecast. The history in known says how long operations have taken. Together with an error that the
@@ -86,6 +88,7 @@ func Of(in policy.Input, known *cib.Document) (*Forecast, error) {
 		t.add(d)
 	})
 	t.finish()
+	f.Whole = t.passed
 	return f, err
 }
 

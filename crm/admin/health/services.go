@@ -44,7 +44,9 @@ func services(c *model.Cluster) (list []*service) {
 		switch {
 		case r.Replica != nil && clone == nil: // the container or the address of a replica
 			id = r.Top(true).ID
-			name = fmt.Sprintf("%s (%s)", id, r.Type)
+			if r.Replica.Address == "" { // else no other replica answers at its address
+				name = fmt.Sprintf("%s (%s)", id, r.Type)
+			}
 		case r.Unique && clone != nil:
 			name = r.ID
 		}
@@ -71,14 +73,7 @@ func stoppedOnPurpose(r *model.Resource) bool {
 
 // lacksTicket reports whether a role of a resource is for the site that has a ticket, and this one has not.
 func lacksTicket(r *model.Resource, role model.Role) bool {
-	for ; r != nil; r = r.Parent {
-		for _, k := range r.Tickets {
-			if (!k.Ticket.Granted || k.Ticket.Standby) && (k.Role != model.RolePromoted || role == model.RolePromoted) {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.TicketsFor(role), func(k *model.TicketConstraint) bool { return !k.Ticket.Granted || k.Ticket.Standby })
 }
 
 // provides reports whether an instance provides the service for certain.

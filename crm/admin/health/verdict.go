@@ -75,7 +75,7 @@ func partial(v *admin.View) (*api.Verdict, error) {
 
 // Verdict judges the cluster.
 func (o *Outlook) Verdict() *api.Verdict {
-	return o.verdict(slices.Concat(o.Notices(), o.protection(), o.remarks()))
+	return o.verdict(slices.Concat(o.Notices(), o.protection(), o.tickets(), o.remarks()))
 }
 
 func (o *Outlook) verdict(notices []notice) *api.Verdict {

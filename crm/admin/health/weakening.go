@@ -11,7 +11,7 @@ import (
 // Weakening says, in a sentence each, which protection the services of a cluster have before a change and lack after it.
 // Their places are compared in a small cluster only: in a large one that would hold up each command.
 func Weakening(before, after *admin.View, now time.Time) (texts []string) {
-	texts = fencedAfter(before, after, now)
+	texts = append(fencedAfter(before, after, now), ticketsAfter(before, after, now)...)
 	fresh, _ := exposuresOf(after, now)
 	if len(fresh) == 0 {
 		return texts

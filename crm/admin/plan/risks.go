@@ -1,9 +1,12 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
@@ -78,10 +81,29 @@ func risks(base *editor.Snapshot, doc *cib.Document) []string {
 			out = append(out, fmt.Sprintf("%s has no monitor: its failure would not be noticed", r.ID))
 		}
 	})
+	out = append(out, leaseRisks(doc)...)
 	if able := ableNodes(base, doc); able == 1 {
 		out = append(out, "only one node can run resources: nothing can fail over")
 	} else if able == 0 {
 		out = append(out, "no node can run resources")
+	}
+	return out
+}
+
+// leaseRisks names the constraints whose ticket is granted for a time only.
+func leaseRisks(doc *cib.Document) (out []string) {
+	ends := map[string]time.Time{}
+	for i := range doc.Status.Tickets {
+		if end, leased := doc.Status.Tickets[i].Lease(); leased {
+			ends[doc.Status.Tickets[i].ID] = end
+		}
+	}
+	for i := range doc.Config.Constraints {
+		k := &doc.Config.Constraints[i]
+		if end, leased := ends[k.Ticket]; leased && k.Kind == cib.Ticket {
+			out = append(out, fmt.Sprintf("%s needs the ticket %s, which expires at %s unless it is renewed",
+				cmp.Or(k.Resource, k.ID), k.Ticket, admin.Clock(end)))
+		}
 	}
 	return out
 }

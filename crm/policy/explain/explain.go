@@ -220,6 +220,7 @@ func instance(c *model.Cluster, r *model.Resource, asked *model.Node) Instance {
 	}
 	in.Why = in.why(c, r, asked)
 	in.Why = append(in.Why, roleSentences(c, r)...)
+	in.Why = append(in.Why, leaseSentences(c, r)...)
 	in.quorum = quorumSentence(c, r)
 	in.Actions, in.Blocked = todo(r)
 	return in

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
@@ -126,6 +127,18 @@ func ticket(c *model.Cluster, id string) string {
 		return "ticket " + id + " is in standby"
 	}
 	return "ticket " + id
+}
+
+// leaseSentences says until when the tickets of a resource allow the role that was chosen for it.
+func leaseSentences(c *model.Cluster, r *model.Resource) (list []string) {
+	for _, k := range r.TicketsFor(r.Next) {
+		if k.Ticket.Expires > 0 && r.Assigned != nil {
+			end := time.Unix(k.Ticket.Expires, 0).In(c.Now.Location()).Format(time.DateTime + " MST")
+			list = append(list, fmt.Sprintf("It needs ticket %s, which expires at %s unless it is renewed (constraint %s, loss-policy %s).",
+				k.Ticket.ID, end, k.ID, k.Policy))
+		}
+	}
+	return list
 }
 
 // limit describes a limit on instances of a clone.

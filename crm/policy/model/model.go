@@ -570,6 +570,10 @@ type Ticket struct {
 	ID               string
 	Granted, Standby bool
 	LastGranted      int64
+	// Expires is when the grant ends, in seconds since 1970. It is zero if there is no grant, or one without an end.
+	Expires int64
+	// Booth says that booth has written the ticket.
+	Booth bool
 }
 
 // TicketConstraint ties a resource to a ticket.

@@ -22,7 +22,12 @@ func (u *unpacker) status() {
 			continue
 		}
 		last, _ := values.Integer(t.LastGranted)
-		c.Tickets[t.ID] = &model.Ticket{ID: t.ID, Granted: values.True(t.Granted), Standby: values.True(t.Standby), LastGranted: last}
+		ticket := &model.Ticket{ID: t.ID, Granted: values.True(t.Granted), Standby: values.True(t.Standby), LastGranted: last}
+		ticket.Booth = t.OfBooth()
+		if end, leased := t.Lease(); leased {
+			ticket.Expires = end.Unix()
+		}
+		c.Tickets[t.ID] = ticket
 	}
 
 	work := make([]*model.Node, len(st.Nodes)) // nodes whose history is still to be read; nil = none

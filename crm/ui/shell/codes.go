@@ -129,7 +129,7 @@ var errorCodes = []errorCode{
 	{"not-stored", "The command was not confirmed or not completed, so the cluster is as it was.", "Fix what the lines before it name, and give it again.", nil},
 	{"agent-failed", "An agent was run and has failed.", "The message has its exit code and reason. `crm resource trace` records what a resource agent does.", nil},
 	{"breaks-contract", "The agent does not behave as the cluster relies on: each failed step has a line above.", "Check the parameters and that the service was stopped, fix the agent, and repeat `crm ra test`.", nil},
-	{"drill-failed", "A live drill did not end as it should.", "Its report says what did not come back. Check `crm status` before anything else.", nil},
+	{"drill-failed", "A live drill did not end as it should, or the loss of a ticket would not stop what needs it.", "Its report says what did not come back. Check `crm status` before anything else.", nil},
 	{"upgrade-waits", "Not all nodes are known to run the new version, so the feature level stays.", "`crm cluster upgrade status` names them. Upgrade them, or remove those that are gone for good.", nil},
 	{"bad-signature", "The list of installed files was not signed with this key, or was changed since.", "Check that it is the right key. If it is, do not trust this installation.", nil},
 

@@ -12,13 +12,13 @@ import (
 
 // drillRow is the command crm drill.
 func drillRow() *row {
-	return &row{name: "drill", json: true, args: "[all | node NODE... | site ATTRIBUTE=VALUE | link LINK | quorum | disk NODE] [--live [--time TIME] [--yes]]", example: "crm drill node alpha",
-		help: "play a disaster on a copy of the cluster: which services come back where, and after how long at worst; exit code 1 if one does not. With --live nodes, a link, a disk or the quorum are lost really, after you have typed the name of the cluster: for TIME at most, and until Ctrl-C", run: (*Shell).cmdDrill, complete: completeDrill}
+	return &row{name: "drill", json: true, args: "[all | node NODE... | site ATTRIBUTE=VALUE | link LINK | quorum | disk NODE | ticket TICKET] [--live [--time TIME] [--yes]]", example: "crm drill node alpha",
+		help: "play a disaster on a copy of the cluster: which services come back where, and after how long at worst; exit code 1 if one does not. For a ticket: how long it takes to stop what depends on it. With --live nodes, a link, a disk or the quorum are lost really, after you have typed the name of the cluster: for TIME at most, and until Ctrl-C", run: (*Shell).cmdDrill, complete: completeDrill}
 }
 
 func completeDrill(s *Shell, words []string) []string {
 	if len(words) == 0 {
-		return []string{"all", "node", "site", "link", "quorum", "disk"}
+		return []string{"all", "node", "site", "link", "quorum", "disk", "ticket"}
 	}
 	return append(completeNodes(s, words), "--live")
 }
@@ -84,6 +84,9 @@ func (s *Shell) cmdDrill(c *call) error {
 			printDrill(s, r)
 		}
 	}
+	if err == nil && len(list) == 1 && list[0].Ticket != "" { // that services stop is the purpose of a ticket
+		return explain(stillActive(v.Results[0]))
+	}
 	if err == nil && len(gone) > 0 {
 		err = failf("services-down", "not all services come back: %s", strings.Join(gone, " "))
 		if len(list) > 1 || v.Results[0].Quorate {
@@ -100,6 +103,7 @@ func printDrill(s *Shell, r *drill.Result) {
 	if !r.Quorate {
 		s.printf("What is left has no quorum.\n")
 	}
+	printTicketLosses(s, r)
 	if len(r.Services) == 0 {
 		s.printf("No service runs before.\n")
 		return
@@ -127,9 +131,9 @@ func scenarios(c *call, doc *cib.Document, nodes []string) ([]drill.Scenario, er
 	if len(rest) > 0 {
 		what, rest = rest[0], rest[1:]
 	}
-	want := map[string]int{"all": 0, "quorum": 0, "site": 1, "link": 1, "disk": 1, "node": max(1, len(rest))}
+	want := map[string]int{"all": 0, "quorum": 0, "site": 1, "link": 1, "disk": 1, "ticket": 1, "node": max(1, len(rest))}
 	if n, known := want[what]; !known {
-		return nil, c.usage("%q is none of all, node, site, link, quorum, disk", what)
+		return nil, c.usage("%q is none of all, node, site, link, quorum, disk, ticket", what)
 	} else if len(rest) < n {
 		return nil, c.usage("%s of what is missing", what)
 	} else if len(rest) > n {
@@ -143,6 +147,8 @@ func scenarios(c *call, doc *cib.Document, nodes []string) ([]drill.Scenario, er
 		sc, err = losses.Nodes(rest)
 	case "disk":
 		sc, err = losses.Disk(rest[0])
+	case "ticket":
+		sc, err = losses.Ticket(rest[0])
 	case "site":
 		name, value, ok := strings.Cut(rest[0], "=")
 		if !ok {

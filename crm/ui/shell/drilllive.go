@@ -61,7 +61,7 @@ func (s *Shell) drillLive(c *call, o *liveOptions, in policy.Input, snap *editor
 	if err != nil {
 		return err
 	}
-	if len(c.args) == 0 || c.args[0] == "all" {
+	if len(c.args) == 0 || c.args[0] == "all" || c.args[0] == "ticket" {
 		return c.usage("--live causes the loss of a node, a site, a link, a disk or the quorum, one at a time")
 	}
 	order := livedrill.Order{Kind: c.args[0], Scenario: list[0], Time: o.time}

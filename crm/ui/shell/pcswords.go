@@ -16,7 +16,7 @@ var pcsWords = map[string][][2]string{
 		{"quorum", `"crm cluster status"`},
 		{"tag", `"crm configure tag ID: OBJECT ..."`},
 		{"ticket", `"crm site ticket grant|revoke TICKET"`},
-		{"booth", `"crm site ticket grant|revoke TICKET": there is no booth`},
+		{"booth", `"booth grant|revoke|list"; guides/two-sites.md in the manual sets booth up`},
 		{"host", `"crm cluster token create NODE", then "crm cluster join TOKEN" on the new node`},
 		{"pcsd", `nothing: each node answers "crm" itself`},
 		{"qdevice", `"crm cluster join TOKEN --witness", on a machine that votes and runs nothing`},

@@ -333,6 +333,7 @@ func (s *Shell) statusText(cluster *model.Cluster, snap *editor.Snapshot, leader
 	}
 	o := r.o
 	o.Fencing = nil
+	o.Tickets, o.Expiry = true, true
 	text := status.Text(cluster, o)
 	if s.colours() && !r.watch { // the whole screen is coloured then
 		text = colouredStatus(text)

@@ -118,6 +118,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	nodes(out, view)
 	resources(out, view)
+	tickets(out, view)
 	configuration(out, st)
 	votes(out, l, st)
 	own(out, l, st)

@@ -8,6 +8,7 @@ import { protection } from './protection.js';
 import { agentName, isDevice, nodesOf, primitives, stateOf } from './resources.js';
 import { details, live } from './store.js';
 import { serviceTable } from './table.js';
+import { ticketCard } from './tickets.js';
 import { moments, timeline } from './timeline.js';
 import { button, card, empty, icon, loaded, pill, serviceLink } from './widgets.js';
 
@@ -68,6 +69,7 @@ export default function view(root) {
       h('div.columns',
         h('div.stack', nodeCards(status), services(status.resources.filter(r => !isDevice(r)), status, filter)),
         h('div.stack.side',
+          ticketCard(status),
           card('Fence devices', null, devices(status.resources.filter(isDevice), status, filter)),
           card('Links', null, linkMap()),
           card('Recent events', h('a', { href: '/history' }, 'History'), loaded(moments(), list => timeline(list.slice(0, EVENTS), true))))));
