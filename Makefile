@@ -17,7 +17,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
-.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-bundles test-sites test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -56,6 +56,12 @@ lab-all: build ## every case of the lab with NODES (default 5) machines, SEEDS (
 test-services: build ## databases and web servers under Debian's agents on two and three machines, through faults: needs root (SHORT=1: the short form)
 	@python3 .ci/services/test_judge.py
 	@.ci/services/run $(if $(SHORT),--short) $(SERVICES)
+
+test-bundles: build ## the guide to containers with Debian's podman, and faults: needs root (CASES="kill power-off")
+	@.ci/services/bundles.py $(CASES)
+
+test-sites: build ## the guide to two sites with Debian 13's booth and an arbitrator, and faults: needs root (CASES="lose-site cold-start")
+	@.ci/services/sites.py $(CASES)
 
 test-manual: build ## follows the tour and the guides on machines of namespaces: needs root, and the packages that test-services installs
 	@.ci/services/manual.py $(PAGES)

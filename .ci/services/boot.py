@@ -40,8 +40,10 @@ cp -a "$(readlink -f {lab}/shared-disk)" dev/shared
 ln -s /proc/self/fd dev/fd; ln -s fd/0 dev/stdin; ln -s fd/1 dev/stdout; ln -s fd/2 dev/stderr
 chmod 1777 tmp; mkdir -p run/lock var/lib var/log var/tmp var/cache; chmod 1777 var/tmp
 ln -sfn /run var/run; ln -sfn /run/lock var/lock""")
-os.chroot(root)
+# A chroot would not do: who enters the mounts of a container, as "podman exec" does, would leave it (setns(2)).
+sh(f"cd {root}; mkdir old; pivot_root . old")
 os.chdir("/")
+sh("umount -l /old; rmdir /old")
 with open("/run/boot-id", "w") as f:
     f.write(f"{uuid.uuid4()}\n")
 sh("mount --bind /run/boot-id /proc/sys/kernel/random/boot_id")

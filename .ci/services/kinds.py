@@ -14,7 +14,8 @@ def both(first, op, then):
 
 
 class Service:
-    exclusive = clones = order = ()  # resources; order: pairs of (operation, resource), the second of which waits for the first
+    exclusive: tuple[str, ...] = ()
+    clones = order = ()  # resources; order: pairs of (operation, resource), the second of which waits for the first
     promotable = {}   # how many instances of a resource are promoted
     client = None     # class of the client
     process = ""      # in the command line of what "kill" ends

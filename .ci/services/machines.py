@@ -42,7 +42,7 @@ class Machine:
                 return
             log = open(f"{self.lab.dir}/{self.name}.log", "ab")
             spaces = ["unshare", "-n", "-m", "-p", "-u", "-i", "--fork", "--kill-child", "--propagation", "private"]
-            if self.lab.systemd:
+            if self.lab.systemd or self.lab.containers:
                 group = f"{cgroups()}/{os.path.basename(self.lab.dir)}.{self.name}"
                 os.makedirs(group, exist_ok=True)
                 spaces = ["sh", "-c", f'echo 0 >{group}/cgroup.procs; exec "$@"', "sh", *spaces, "-C"]
@@ -140,6 +140,7 @@ class Lab:
         self.unpacked = unpacked
         self.fence_seconds = fence_seconds  # how long the power switch takes to switch a machine off
         self.dir, self.systemd, self.recovered = folder, False, lambda victim: True
+        self.containers = False  # whether each machine gets control groups of its own, as it does for systemd
         self.before_boot = lambda name: None  # called when the power switch is about to switch a machine on
         common = f"{folder}/common"
         os.makedirs(f"{common}/fence")
@@ -249,12 +250,15 @@ class Lab:
         """All machines on, and one cluster made of them as an administrator would."""
         for m in self.nodes.values():
             m.on()
-        first, *others = self.nodes.values()
-        self.patient(lambda: first.run("crm", "cluster", "init", "--name", "lab", "--link", f"lan={NODES[first.name]}"), 20)
+        self.form_cluster("lab", list(self.nodes.values()))
+        self.configure("primitive power stonith:fence_lab params socket=/lab/power pcmk_host_list=\"@NODES@\" op monitor interval=60s\n")
+
+    def form_cluster(self, name: str, members: list[Machine]) -> None:
+        first, *others = members
+        self.patient(lambda: first.run("crm", "cluster", "init", "--name", name, "--link", f"lan={NODES[first.name]}"), 20)
         for m in others:
             token = self.patient(lambda: first.run("crm", "cluster", "token", "create", m.name), 20).strip()
             self.patient(lambda: m.run("crm", "cluster", "join", token, "--node", m.name, "--link", f"lan={NODES[m.name]}"), 20)
-        self.configure("primitive power stonith:fence_lab params socket=/lab/power pcmk_host_list=\"@NODES@\" op monitor interval=60s\n")
 
     def fill(self, text: str) -> str:
         """Puts the names and the number of the machines into a configuration."""
@@ -289,7 +293,7 @@ class Lab:
     def close(self):
         for m in self.nodes.values():
             m.off()
-        if self.systemd:
+        if self.systemd or self.containers:
             for m in self.nodes.values():
                 run("find", f"{cgroups()}/{os.path.basename(self.dir)}.{m.name}", "-depth", "-type", "d", "-exec", "rmdir", "{}", "+", check=False)
         self.image.close()

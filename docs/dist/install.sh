@@ -105,7 +105,7 @@ install_all() {
     put_beside 0644 docs/dist/crm.zsh "$PREFIX/share/zsh/vendor-completions/_crm" "$share/crm.zsh"
     put_beside 0644 docs/dist/crm.fish "$PREFIX/share/fish/vendor_completions.d/crm.fish" "$share/crm.fish"
     for f in examples/alerts/*; do put 0755 "$f" "$share/alerts/$(basename "$f")"; done
-    for dir in audit backup constraints lvm monitoring nfs-drbd postgresql two-nodes virtual-machine web-server; do
+    for dir in audit backup constraints containers lvm monitoring nfs-drbd postgresql two-nodes two-sites virtual-machine web-server; do
         for f in "examples/$dir"/*; do put 0644 "$f" "$PREFIX/share/doc/quorate/$f"; done
     done
     put 0644 README.md "$PREFIX/share/doc/quorate/README.md"
