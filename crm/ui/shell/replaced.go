@@ -33,9 +33,9 @@ func corosyncLevel() *level {
 // replacedCluster are commands of the level cluster that have no use here.
 func replacedCluster() []*row {
 	return []*row{
-		elsewhere("geo-init", "booth is set up by its own file", "guides/two-sites.md in the manual has the steps"),
-		elsewhere("geo-join", "booth is set up by its own file", "guides/two-sites.md in the manual has the steps"),
-		elsewhere("geo-init-arbitrator", "booth is set up by its own file", "guides/two-sites.md in the manual has the steps"),
+		elsewhere("geo-init", "booth is set up by its own file", "guides/two-sites.md has the steps; without booth, \"crm site ticket grant TICKET\" moves a ticket"),
+		elsewhere("geo-join", "booth is set up by its own file", "guides/two-sites.md has the steps; without booth, \"crm site ticket grant TICKET\" moves a ticket"),
+		elsewhere("geo-init-arbitrator", "booth is set up by its own file", "guides/two-sites.md has the steps; without booth, \"crm site ticket grant TICKET\" moves a ticket"),
 		elsewhere("crash_test", "there is no crash_test", "\"crm node fence NODE\" fences a node, \"crm cib cibstatus\" pretends failures in a shadow"),
 	}
 }

@@ -20,7 +20,6 @@ func TestBrowser_Tickets(t *testing.T) {
 	defer ticket("--cleanup")
 	ctx := browse(t, serve(t, socket(base, "alpha")))
 	waitText(t, ctx, "#tickets", "Expires 2100-07-0")
-	shot(t, ctx, "tickets")
 	ticket("--revoke")
 	waitText(t, ctx, "#tickets", "Not granted")
 }
