@@ -63,7 +63,7 @@ test-bundles: build ## the guide to containers with Debian's podman, and faults:
 test-sites: build ## the guide to two sites with Debian 13's booth and an arbitrator, and faults: needs root (CASES="lose-site cold-start")
 	@.ci/services/sites.py $(CASES)
 
-test-manual: build ## follows the tour and the guides on machines of namespaces: needs root, and the packages that test-services installs
+test-manual: build ## follows the tour and the guides on machines of namespaces: needs root, and the packages that test-services installs (PAGES=libvirt: a real guest)
 	@.ci/services/manual.py $(PAGES)
 
 test-migrate: build ## real Pacemaker 2.1 and 3.0 moved to Quorate and back, with a fault at each step: needs root (SHORT=1: one round trip)

@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 """Follows the tour and the guides as a reader would, and fails where a command does.
 
-manual.py [--verbose] [PAGE ...]      needs root and "make build"; without a page: all of them
+manual.py [--verbose] [PAGE ...]      needs root and "make build"; without a page: all but libvirt
 
 A block fenced as "sh" is run, on the nodes that its first line names. Each line of a "text" block right behind it must be
 part of what it printed. The machines have the packages and no systemd, so lines with apt
 and systemctl are left out, and the lab's power switch stands in for IPMI. Of guides that need DRBD, LVM or libvirt, only
-the crm commands are run, on a file.
+the crm commands are run, on a file. "libvirt" follows the virtual machine guide with a real guest, and fetches packages for that.
+"metrics" starts the shipped unit on a machine that has systemd.
 """
 import argparse
 import concurrent.futures
@@ -21,6 +22,7 @@ import tempfile
 from collections.abc import Callable
 
 import examples
+import hypervisor
 from machines import HERE, Lab, Machine
 
 TOP = os.path.dirname(os.path.dirname(HERE))
@@ -131,7 +133,7 @@ def await_node(lab: Lab, m: Machine, member: bool) -> None:
         lab.patient(lambda: bool(re.search(rf"Online: \[.* {m.name} ", m.run("crm", "status"))), TIMEOUT)
 
 
-def on_machines(size: int, pages: list[str], folder: str) -> None:
+def on_machines(size: int, pages: list[str], folder: str, guest: bool = False) -> None:
     lab = Lab(folder, f"{TOP}/bin", "", size, 0)
     try:
         shutil.copytree(f"{TOP}/examples/alerts", f"{folder}/common/alerts")
@@ -140,8 +142,12 @@ def on_machines(size: int, pages: list[str], folder: str) -> None:
         with open(f"{folder}/common/prepare", "w") as f:
             f.write(PACKAGES)
         os.chmod(f"{folder}/common/prepare", 0o755)
+        if guest:
+            hypervisor.equip(lab)
         for m in lab.nodes.values():
             m.on()
+        if guest:
+            hypervisor.start_guest(lab)
         members, token = set(), ""
         for block in (b for page in pages for b in blocks(page, functools.partial(for_lab, lab))):
             for m in nodes_of(lab, block):
@@ -154,6 +160,42 @@ def on_machines(size: int, pages: list[str], folder: str) -> None:
                     token = max(result.stdout.split(), key=len)
                 if re.search(r"cluster (init|join)", block.commands):
                     members.add(m.name)
+        if guest:
+            hypervisor.check(lab)
+    finally:
+        lab.close()
+
+
+def metrics_unit(folder: str) -> None:
+    """The unit serves the verdict and nothing of the console, without root."""
+    lab = Lab(folder, f"{TOP}/bin", "", 1, 0)
+    lab.systemd = True
+    try:
+        os.mkdir(f"{folder}/common/units")
+        for unit in ("quorated", "quorate-metrics"):
+            shutil.copy(f"{TOP}/docs/dist/{unit}.service", f"{folder}/common/units")
+        shutil.copy(f"{TOP}/bin/quorate-web", f"{folder}/disks/n1/usr/libexec/quorate")
+        with open(f"{folder}/common/prepare", "w") as f:
+            f.write("#!/bin/sh -e\ngroupadd --system --force quorate-read\nln -s pts/ptmx /dev/ptmx\n")  # PrivateDevices copies it
+        os.chmod(f"{folder}/common/prepare", 0o755)
+        lab.form()
+        m = lab.any()
+        log = "[Service]\\nStandardOutput=append:/var/log/metrics.log\\nStandardError=inherit\\n"  # there is no journal
+        m.run("sh", "-ec", f"cd /etc/systemd/system; mkdir quorate-metrics.service.d; printf '{log}' >quorate-metrics.service.d/log.conf")
+        m.run("systemctl", "enable", "--now", "quorate-metrics")
+
+        def get(path: str) -> str:
+            return m.run("python3", "-c", f"from http.client import *; c = HTTPConnection('127.0.0.1:7631'); c.request('GET', '{path}'); "
+                         "r = c.getresponse(); print(r.status, r.read().decode())")
+        try:
+            lab.patient(lambda: 'quorate_health{state="healthy"} 1' in get("/metrics"), TIMEOUT, 0.5)
+        finally:
+            print(m.run("sh", "-c", "systemctl status quorate-metrics; cat /var/log/metrics.log", check=False))
+        if not (page := get("/")).startswith("404 "):
+            raise RuntimeError(f"the unit serves more than metrics: {page}")
+        pid = m.run("systemctl", "show", "--value", "--property=MainPID", "quorate-metrics").strip()
+        if int(m.run("ps", "-o", "uid=", pid)) == 0:
+            raise RuntimeError("the unit runs as root")
     finally:
         lab.close()
 
@@ -180,6 +222,8 @@ TRIALS: dict[str, Callable[[str], None]] = {
     # The short guides share one cluster.
     "web-server": functools.partial(on_machines, 3, [FIRST, "guides/constraints", "guides/monitoring", "guides/web-server"]),
     "two-nodes": functools.partial(on_machines, 2, ["guides/two-nodes"]),
+    "libvirt": functools.partial(on_machines, 3, [FIRST, "guides/virtual-machine"], guest=True),
+    "metrics": metrics_unit,
     "tour": tour,
     "demo": demo,
     **{name: functools.partial(on_file, f"guides/{name}") for name in ("nfs-drbd", "lvm", "virtual-machine")},
@@ -190,6 +234,8 @@ def isolated(name: str, verbose: bool) -> bool:
     """Runs a trial in namespaces of its own, so that all it starts ends with it."""
     folder = tempfile.mkdtemp(prefix=f"quorate-manual-{name}-", dir="/var/tmp")
     os.chmod(folder, 0o755)
+    if name == "libvirt":
+        hypervisor.fetch(folder)
     spaces = ["setpriv", "--pdeathsig", "KILL", "unshare", "-n", "-m", "-p", "--fork", "--kill-child", "--mount-proc"]
     argv = [*spaces, sys.executable, os.path.abspath(__file__), "--inside", folder, *(["--verbose"] if verbose else []), name]
     result = subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
@@ -213,7 +259,7 @@ def main() -> int:
         TRIALS[a.pages[0]](a.inside)
         return 0
     with concurrent.futures.ThreadPoolExecutor(3) as pool:
-        passed = list(pool.map(functools.partial(isolated, verbose=a.verbose), a.pages or TRIALS))
+        passed = list(pool.map(functools.partial(isolated, verbose=a.verbose), a.pages or [t for t in TRIALS if t != "libvirt"]))
     return 0 if all(passed) else 1
 
 
