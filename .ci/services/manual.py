@@ -176,7 +176,7 @@ def metrics_unit(folder: str) -> None:
             shutil.copy(f"{TOP}/docs/dist/{unit}.service", f"{folder}/common/units")
         shutil.copy(f"{TOP}/bin/quorate-web", f"{folder}/disks/n1/usr/libexec/quorate")
         with open(f"{folder}/common/prepare", "w") as f:
-            f.write("#!/bin/sh -e\ngroupadd --system --force quorate-read\nln -s pts/ptmx /dev/ptmx\n")  # PrivateDevices copies it
+            f.write("#!/bin/sh -e\ngroupadd --system --force quorate-read\nln -sf pts/ptmx /dev/ptmx\n")  # PrivateDevices copies it
         os.chmod(f"{folder}/common/prepare", 0o755)
         lab.form()
         m = lab.any()

@@ -28,6 +28,10 @@ type Interruption struct {
 	Recorded bool `json:"recorded"`
 	// Worst is how long it is down if each operation succeeds just before its timeout.
 	Worst int64 `json:"worst_milliseconds,omitempty"`
+	// Usual is what the steps took before whose times are on record.
+	Usual int64 `json:"usual_milliseconds,omitempty"`
+	// Unrecorded names the other steps, such as "demote, stop".
+	Unrecorded string `json:"unrecorded,omitempty"`
 }
 
 // ApplyRequest makes a definition the configuration.

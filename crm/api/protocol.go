@@ -178,7 +178,7 @@ type Failure struct {
 	Output    string `json:"output,omitempty"` // the end of what the agent wrote, for who may read the configuration
 }
 
-// Operation is something that a node was told to do and has not answered yet.
+// Operation is something that a node was asked to do and has not answered yet.
 type Operation struct {
 	Node     string    `json:"node"`
 	Task     string    `json:"task"` // start, stop, monitor, stonith, ...

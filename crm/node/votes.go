@@ -59,6 +59,7 @@ type proof struct {
 type order struct {
 	target  membership.RaftID
 	running membership.Incarnation // of the target, as heard last
+	cause   membership.Cause       // why it cannot be worked with
 	at      membership.Instant     // when it is to begin
 	longer  time.Duration          // by which at is put off when it has come, unless the target is off
 	looks   []string               // runs that ask whether it is
@@ -344,7 +345,7 @@ func (v *votes) decided(a *controller.Answer) {
 	if o == nil || o.asked == nil || o.asked.Number != a.Number || o.pending != nil || !v.wants(o.target) {
 		return
 	}
-	p, err := v.n.member.Fenced(v.n.nameOf(o.target), o.asked, a, v.n.wall)
+	p, err := v.n.member.Fenced(v.n.nameOf(o.target), fencingReason(o.cause), o.asked, a, v.n.wall)
 	if err != nil {
 		v.failed(err.Error())
 		return
@@ -356,6 +357,20 @@ func (v *votes) decided(a *controller.Answer) {
 	v.n.fences.do(p)
 }
 
+// fencingReason says why one of two voters fences the other.
+func fencingReason(cause membership.Cause) string {
+	switch cause {
+	case membership.Stalled:
+		return "the node hangs: " + cause.String()
+	case membership.Reset:
+		return "the node is lost: its daemon has ended without leaving the cluster"
+	case membership.Silence, membership.NeverHeard:
+		return "the node is lost: " + cause.String()
+	default:
+		return "the node is cut off: " + cause.String()
+	}
+}
+
 // due gives the order to fence the other voter: at once when it is dead, and after a while when it lives, but cannot be
 // worked with. The leader goes first.
 func (v *votes) due(id membership.RaftID) *order {
@@ -365,7 +380,7 @@ func (v *votes) due(id membership.RaftID) *order {
 	if !ok {
 		return nil
 	}
-	o := &order{target: id, running: p.Incarnation, at: n.now}
+	o := &order{target: id, running: p.Incarnation, cause: p.Cause, at: n.now}
 	switch {
 	case p.State == membership.Cut && p.Cause == membership.Stalled:
 		return o // it has had its time, and fences nobody (yields)

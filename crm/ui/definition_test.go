@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/crm/admin/drill"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // appliers apply a definition, each through one front end.
@@ -114,6 +115,50 @@ func TestDrill_RestartedInPlace(t *testing.T) {
 	}
 	if worst["db"] == 0 || worst["web"] <= worst["db"] {
 		t.Errorf("at worst: %v", worst)
+	}
+}
+
+// The loss of the leader has an election in its worst time, whichever member leads.
+func TestDrill_OfTheLeader(t *testing.T) {
+	c := newCluster(t, protected)
+	worst := func() int64 {
+		return decode[struct{ Results []drill.Result }](t, c.must("crm drill node b --output json")).Results[0].Services[0].Worst
+	}
+	follows := worst()
+	c.edit(func(*command.State) { c.local.Leader = "b" })
+	if leads := worst(); leads <= follows {
+		t.Errorf("at worst %d ms as the leader, and %d ms as a follower", leads, follows)
+	}
+}
+
+// The usual time of a drill has the last fencing of the node, or of another one by the same device, and never a timeout.
+func TestDrill_RecordedFencing(t *testing.T) {
+	fencing := func(target, device string, seconds int64) command.FencingRecord {
+		return command.FencingRecord{Target: target, Op: "reboot", By: "a", Device: device, OK: true, Started: 1000, Ended: 1000 + 1000*seconds}
+	}
+	usual := func(records ...command.FencingRecord) drill.Service {
+		c := newCluster(t, protected)
+		c.edit(func(st *command.State) { st.Fencing = records })
+		return decode[struct{ Results []drill.Result }](t, c.must("crm drill node b --output json")).Results[0].Services[0]
+	}
+	never := usual()
+	if never.Unrecorded != "fencing, stop" || never.Recorded || never.Usual >= 10_000 || never.Milliseconds != never.Worst {
+		t.Fatalf("without a fencing on record: %+v", never)
+	}
+	failed := fencing("b", "power", 50)
+	failed.OK = false
+	for name, row := range map[string]struct {
+		records []command.FencingRecord
+		more    int64
+	}{
+		"its own, the newest": {[]command.FencingRecord{fencing("b", "power", 30), fencing("b", "power", 20), fencing("c", "power", 5), failed}, 20_000},
+		"another node's":      {[]command.FencingRecord{fencing("c", "power", 5)}, 5_000},
+		"another device's":    {[]command.FencingRecord{fencing("b", "gone", 5)}, 0},
+		"a confirmation":      {[]command.FencingRecord{fencing("b", "", 5)}, 0},
+	} {
+		if got := usual(row.records...); got.Usual != never.Usual+row.more || (got.Unrecorded == "stop") != (row.more > 0) || got.Worst != never.Worst {
+			t.Errorf("%s: %+v, and without any %+v", name, got, never)
+		}
 	}
 }
 

@@ -29,6 +29,17 @@ func configured(statements string) func(c *cluster) {
 	}
 }
 
+// ignored gives a service whose monitor has on-fail=ignore these results of it, one after the other.
+func ignored(results ...string) func(c *cluster) {
+	return func(c *cluster) {
+		configured("primitive x ocf:test:Dummy op monitor interval=10s on-fail=ignore\nlocation x-on-a x 100: a")(c)
+		c.edit(func(*command.State) { c.stuck = true }) // or the monitor would be started again, and succeed
+		for _, rc := range results {
+			c.inject(simulate.Injection{Operations: []string{"x_monitor_10000@a=" + rc}})
+		}
+	}
+}
+
 var faults = []struct {
 	name   string
 	cause  func(c *cluster)
@@ -67,7 +78,10 @@ var faults = []struct {
 	{"a service is unmanaged", typed("crm resource unmanage web"), api.Warning, "not recovered: web", true},
 	{"a node is in maintenance", typed("crm node maintenance a"), api.Warning, "not recovered: web", true},
 	{"a voter is offline", func(c *cluster) { c.inject(simulate.Injection{Down: []string{"c"}}) }, api.Warning, "Quorum is lost if one more", false},
+	{"an ignored failure is over", ignored("7", "0"), api.Warning, "x runs on a", true},
 
+	{"a service is dead, and its failure ignored", ignored("7"), api.Critical, "because of on-fail=ignore", false},
+	{"an ignored failure comes again", ignored("1", "0", "1"), api.Critical, "because of on-fail=ignore", false},
 	{"a service has no place", typed("crm resource ban web a", "crm resource ban web b", "crm resource ban web c"), api.Critical, "web should run", false},
 	{"a service waits for a stopped one", typed("crm resource stop db"), api.Critical, "web should run", false},
 	{"no instance is promoted", configured("primitive pg ocf:test:Dummy\nclone pgs pg meta promotable=true"), api.Critical, "pgs (promoted) should run", false},

@@ -109,9 +109,6 @@ func (k *agentChecker) resource(r *cib.Resource) {
 		if other := new(NoAgentError); errors.As(a.err, &other) && other.Near != "" {
 			hint = fmt.Sprintf("did you mean %s? %s", other.Near, hint)
 		}
-		if len(r.Params) > 0 {
-			hint += "; without the agent only their names tell which parameters are private, and \"crm secret adopt\" seals the others once it is installed"
-		}
 		k.add(cib.Error, r.Pos, r, hint, "there is no agent %s", agent)
 	case a.err != nil && !errors.Is(a.err, ErrNoMetadata):
 		k.add(cib.Warning, r.Pos, r, "", "the parameters are not checked: %v", a.err)

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/quorate/quorate/crm/admin"
@@ -41,14 +42,15 @@ func GoneWithOneNode(in policy.Input) (gone []string, err error) {
 }
 
 // PlayOn is Play with the time that the cluster of a snapshot needs to notice and fence the lost nodes. rest is in, settled.
-func PlayOn(rest, in policy.Input, snap *editor.Snapshot, sc Scenario) (*Result, error) {
+// The loss of the leader takes longer than that of another node.
+func PlayOn(rest, in policy.Input, snap *editor.Snapshot, leader string, sc Scenario) (*Result, error) {
 	if snap.State != nil {
 		for _, node := range sc.Lost {
-			before, err := failover.UntilRecovery(snap.State, node, admin.Foreseen(snap).Leader, in.Now)
+			before, err := failover.UntilRecovery(snap.State, node, cmp.Or(leader, admin.Foreseen(snap).Leader), in.Now)
 			if err != nil {
 				return nil, err
 			}
-			sc.Before = max(sc.Before, before)
+			sc.Before = forecast.Longer(sc.Before, before)
 		}
 	}
 	r, err := Play(rest, in.Document, sc)

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/cib"
@@ -26,7 +25,7 @@ type Scenario struct {
 	// NoQuorum says that what is left has none.
 	NoQuorum bool
 	// Before is the time until what is left begins to act: the loss is noticed, and the lost nodes are fenced.
-	Before time.Duration
+	Before forecast.Span
 }
 
 // Service is what becomes of a resource.
@@ -40,6 +39,9 @@ type Service struct {
 	Recorded bool `json:"recorded"`
 	// Worst is how long it is down if each operation succeeds just before its timeout.
 	Worst int64 `json:"worst_milliseconds,omitempty"`
+	// Usual is the part that is on record, and Unrecorded names the steps that are not, such as "fencing, promote".
+	Usual      int64  `json:"usual_milliseconds,omitempty"`
+	Unrecorded string `json:"unrecorded,omitempty"`
 }
 
 // Result is how a scenario ended.
@@ -131,7 +133,8 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 			out.Gone = append(out.Gone, id)
 		default:
 			down := downtime(needed, s, f.Up[id], func(node string) *forecast.Outage { return outages[[2]string{id, node}] })
-			v.Milliseconds, v.Worst, v.Recorded = down.Expected().Milliseconds(), down.Worst.Milliseconds(), !down.Guessed
+			v.Milliseconds, v.Worst, v.Recorded = down.Expected().Milliseconds(), down.Worst.Milliseconds(), down.Unrecorded == 0
+			v.Usual, v.Unrecorded = down.Usual.Milliseconds(), down.Unrecorded.String()
 		}
 		out.Services = append(out.Services, v)
 	}
@@ -145,11 +148,11 @@ func downtime(places []string, s Scenario, up forecast.Span, outage func(node st
 		node := strings.TrimSuffix(place, promotedMark)
 		switch o := outage(node); {
 		case slices.Contains(s.Lost, node):
-			down = forecast.Longer(down, forecast.Span{Usual: s.Before + up.Usual, Worst: s.Before + up.Worst, Guessed: up.Guessed})
+			down = forecast.Longer(down, s.Before.Plus(up))
 		case o == nil:
 			return forecast.Span{} // it goes on there
 		case o.Fenced: // it stops at once, and starts when what it needs is back
-			down = forecast.Longer(down, forecast.Span{Usual: s.Before + o.Usual, Worst: s.Before + o.Worst, Guessed: o.Guessed})
+			down = forecast.Longer(down, s.Before.Plus(o.Span))
 		default:
 			down = forecast.Longer(down, o.Span)
 		}

@@ -45,7 +45,7 @@ func TestPlay(t *testing.T) {
 		want     map[string]string // what becomes of a service
 		gone     []string
 	}{
-		{Scenario{Name: "alpha", Lost: []string{"alpha"}, Before: 5 * time.Second}, map[string]string{"web": "[alpha] 45000", "agent": "[alpha beta gamma] 0", "fixed": "[alpha] -1"}, []string{"fixed"}},
+		{Scenario{Name: "alpha", Lost: []string{"alpha"}, Before: forecast.Span{Usual: time.Second, Worst: 5 * time.Second}}, map[string]string{"web": "[alpha] 45000", "agent": "[alpha beta gamma] 0", "fixed": "[alpha] -1"}, []string{"fixed"}},
 		{Scenario{Name: "beta", Lost: []string{"beta"}}, map[string]string{"web": "[alpha] 0", "fixed": "[alpha] 0"}, []string{}},
 		{Scenario{Name: "quorum", Lost: []string{"beta", "gamma"}, NoQuorum: true}, map[string]string{"web": "[alpha] -1"}, []string{"agent", "fixed", "web"}},
 	} {

@@ -28,7 +28,7 @@ func viewBudget(st *command.State) (v *Budget, over string) {
 	spent, why := timing.Sum(timing.Spent(st.Document))
 	v = &Budget{Milliseconds: budget.Milliseconds(), Spent: spent.Milliseconds(), Left: max(0, budget-spent).Milliseconds(), Why: why}
 	for i := range st.Fencing {
-		if f := &st.Fencing[i]; f.OK && f.By != "" && f.Op != "on" && f.Started > 0 {
+		if f := &st.Fencing[i]; f.OK && !f.Confirmed() && f.Op != "on" && f.Started > 0 {
 			v.Fencing = max(v.Fencing, f.Ended-f.Started)
 		}
 	}

@@ -288,16 +288,5 @@ func viewLimits(doc *cib.Document) (list []Limit) {
 	return list
 }
 
-// UntilRecovery is the time from the loss of a node until its services begin to start elsewhere.
-func UntilRecovery(st *command.State, node, leader string, now time.Time) (sum time.Duration, err error) {
-	spans, err := lossOf(st, node, leader, now)
-	for _, part := range spans {
-		if part.what != "start" {
-			sum += part.time
-		}
-	}
-	return sum, err
-}
-
 // CanFence reports whether a device or a watchdog could fence a node.
 func CanFence(st *command.State, node string) bool { return fencingSpan(st, node).time > 0 }

@@ -27,27 +27,28 @@ type Span struct {
 	Usual time.Duration
 	// Worst is what it takes if each operation succeeds just before its timeout.
 	Worst time.Duration
-	// Guessed says that not all operations are on record, so that it may well take longer than Usual.
-	Guessed bool
+	// Unrecorded are the steps that have no time on record, and by which it takes longer than Usual.
+	Unrecorded Steps
 	// Fenced says that it also has the wait for a fencing, whose time is not known here: the caller adds it.
 	Fenced bool
 }
 
 // Expected is the usual time if all of it is on record, and else the worst.
 func (s Span) Expected() time.Duration {
-	if s.Guessed {
+	if s.Unrecorded != 0 {
 		return s.Worst
 	}
 	return s.Usual
 }
 
-func (s Span) plus(o Span) Span {
-	return Span{s.Usual + o.Usual, s.Worst + o.Worst, s.Guessed || o.Guessed, s.Fenced || o.Fenced}
+// Plus is one span after the other.
+func (s Span) Plus(o Span) Span {
+	return Span{s.Usual + o.Usual, s.Worst + o.Worst, s.Unrecorded | o.Unrecorded, s.Fenced || o.Fenced}
 }
 
 // Longer returns the longer of two spans, for the usual and for the worst case apart.
 func Longer(s, o Span) Span {
-	return Span{max(s.Usual, o.Usual), max(s.Worst, o.Worst), s.Guessed || o.Guessed, s.Fenced || o.Fenced}
+	return Span{max(s.Usual, o.Usual), max(s.Worst, o.Worst), s.Unrecorded | o.Unrecorded, s.Fenced || o.Fenced}
 }
 
 // Outage is a primitive that stops, or loses its promotion, on a node.

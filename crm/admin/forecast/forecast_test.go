@@ -94,6 +94,19 @@ func TestOf_NamesAndBounds(t *testing.T) {
 	}
 }
 
+func TestDescribe(t *testing.T) {
+	t.Parallel()
+	for want, s := range map[string]Span{
+		"about 20ms, at most 40s": {Usual: 20 * time.Millisecond},
+		"about 5.5s plus demote, stop (no time on record), at most 40s":  {Usual: 5520 * time.Millisecond, Unrecorded: stepOf("stop") | stepOf("demote")},
+		"at most 40s (no time on record for fencing, another operation)": {Unrecorded: Fencing | stepOf("reload")},
+	} {
+		if got := Describe(s.Usual.Milliseconds(), 40_000, s.Unrecorded.String()); got != want {
+			t.Errorf("Describe() = %q, want %q", got, want)
+		}
+	}
+}
+
 // A resource that gets another agent is restarted once.
 func TestOf_AnotherAgent(t *testing.T) {
 	t.Parallel()

@@ -49,7 +49,10 @@ func took(recorded map[operation]time.Duration, a *transition.Action) Span {
 	ms, _ := strconv.ParseInt(text, 10, 64) // the policy has written it
 	worst := time.Duration(ms) * time.Millisecond
 	usual, known := recorded[operationOf(a.Resource.ID, a.Task)]
-	return Span{Usual: min(usual, worst), Worst: worst, Guessed: !known}
+	if !known {
+		return Span{Worst: worst, Unrecorded: stepOf(a.Task)}
+	}
+	return Span{Usual: min(usual, worst), Worst: worst}
 }
 
 // walk finds out when the actions of a graph end.
@@ -74,7 +77,7 @@ func (w *walk) end(i int) Span {
 		return end
 	}
 	w.ends[i] = Span{} // a loop must not be followed for ever
-	end := w.begin(i).plus(w.own[i])
+	end := w.begin(i).Plus(w.own[i])
 	w.ends[i] = end
 	return end
 }

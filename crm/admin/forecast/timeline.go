@@ -62,13 +62,13 @@ func (t *timeline) add(d *policy.Decision) {
 		case "start", "promote", "migrate_from":
 			key, service := operation{a.Resource.ID, a.Task}, serviceOf(d, a)
 			ups[key] = append(ups[key], i)
-			t.forecast.Up[service] = Longer(t.forecast.Up[service], t.passed.plus(w.end(i)))
+			t.forecast.Up[service] = Longer(t.forecast.Up[service], t.passed.Plus(w.end(i)))
 		}
 	}
 	for _, g := range open {
 		t.end(g, w, ups, open, whole)
 	}
-	t.passed = t.passed.plus(whole)
+	t.passed = t.passed.Plus(whole)
 }
 
 func serviceOf(d *policy.Decision, a *transition.Action) string {
@@ -107,7 +107,7 @@ func (t *timeline) end(g *gap, w *walk, ups map[operation][]int, open map[[2]str
 	}
 	since := func(i int) Span {
 		if g.first < 0 {
-			return g.waited.plus(w.end(i))
+			return g.waited.Plus(w.end(i))
 		}
 		span := w.from(g.first).end(i)
 		span.Usual = max(0, w.end(i).Usual-w.begin(g.first).Usual)
@@ -125,7 +125,7 @@ func (t *timeline) end(g *gap, w *walk, ups map[operation][]int, open map[[2]str
 	if g.first >= 0 {
 		whole.Usual -= w.begin(g.first).Usual
 	}
-	g.waited = g.waited.plus(whole)
+	g.waited = g.waited.Plus(whole)
 }
 
 // successors chooses among the starts or promotions of a resource: the one on the same node, or else those that do not

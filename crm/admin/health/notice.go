@@ -85,7 +85,7 @@ func (o *Outlook) quorum() []notice {
 	if o.Quorate || o.Local == nil {
 		return nil
 	}
-	n := notice{Level: levelWait, Severity: api.Critical, What: "No quorum: this node hears too few others to decide anything with them.",
+	n := notice{Level: levelWait, Severity: api.Critical, What: "No quorum: this node cannot reach enough of the other nodes.",
 		Does: "It starts nothing new until there is a majority again, so that nothing runs twice.", Do: "Wait a moment: it may pass by itself."}
 	// Where somebody can help, the text ends with what he may do.
 	waits, last, mayHelp := strings.Cut(o.Local.Waits, "; when you have seen")
@@ -114,7 +114,7 @@ func (o *Outlook) lost(node string) *api.Lost {
 func (o *Outlook) unclean(n *model.Node) notice {
 	out := notice{Level: levelWait, What: n.Name + " does not answer", Node: n.Name}
 	if n.Online {
-		out.What = n.Name + " is there, but what runs on it is not under control"
+		out.What = n.Name + " is online, but the state of its resources is unknown"
 	}
 	if l := o.lost(n.Name); l != nil {
 		out.What += " since " + admin.Clock(l.Time)
@@ -204,7 +204,7 @@ func (o *Outlook) down(n *model.Node) notice {
 			out.Do = fmt.Sprintf("If it is to work again, start it: crm cluster start on %s.", n.Name)
 		}
 	case f == nil:
-	case f.By == "":
+	case f.Confirmed():
 		out.What += fmt.Sprintf("; %s confirmed at %s that it was off", cmp.Or(f.Actor, "an administrator"), admin.Clock(time.UnixMilli(f.Ended)))
 	default:
 		out.What += fmt.Sprintf("; it was fenced at %s (%s by %s)", admin.Clock(time.UnixMilli(f.Ended)), f.Op, f.By)
@@ -373,11 +373,12 @@ func (o *Outlook) failed(f *failure) notice {
 	case blocked:
 		out.Does = fmt.Sprintf("It leaves %s alone: it may still run, and to start it elsewhere could damage its data.", id)
 	case pending != "":
-		out.Level, out.Does, out.Do = levelWait, fmt.Sprintf("It is at it: %s of %s.", pending, id), "Wait a moment."
+		out.Level, out.Does, out.Do = levelWait, fmt.Sprintf("It is running the %s of %s.", pending, id), "Wait a moment."
 	case failing:
 		out.Level, out.Does, out.Do = levelWait, fmt.Sprintf("It stops %s and starts it again.", id), "Wait a moment."
-	case f.resource.FailureIgnored && len(where) > 0:
-		out.Level, out.Does = levelLook, fmt.Sprintf("It ignores the failure, as on-fail says: %s counts as running, but may be down.", id)
+	case failingIgnored(o.Cluster)[f.resource]:
+		out.Does = fmt.Sprintf("Nothing, because of on-fail=ignore: %s is shown as started, but has not worked since.", id)
+		out.Do = fmt.Sprintf("Fix the cause, then: crm resource restart %s", id)
 	case len(where) > 0:
 		out.Level, out.Does = levelLook, fmt.Sprintf("%s runs on %s.", id, admin.Some(where))
 	case stopped:
@@ -455,9 +456,10 @@ func (o *Outlook) settings() (out []notice) {
 
 // RunningServices counts the services that run for certain, and all.
 func RunningServices(c *model.Cluster) (running, total int) {
+	failing := failingIgnored(c)
 	EachPrimitive(c.Resources, func(r *model.Resource) {
 		total++
-		if len(sure(r)) > 0 {
+		if len(sure(r)) > 0 && !failing[r] {
 			running++
 		}
 	})

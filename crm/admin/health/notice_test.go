@@ -130,7 +130,7 @@ func TestNotices_IgnoredFailure(t *testing.T) {
 	db := o.Cluster.Resources[1]
 	db.FailureIgnored = true
 	o.Cluster.FailedOps = []model.FailedOp{{Node: db.Active[0], Resource: db, Op: &cib.HistoryOp{Operation: "monitor", RC: 7}}}
-	if list := o.failures(); len(list) != 1 || !strings.Contains(list[0].Does, "db counts as running, but may be down") {
+	if list := o.failures(); len(list) != 1 || list[0].Level != levelAct || !strings.Contains(list[0].Does, "db is shown as started, but has not worked since") {
 		t.Errorf("failures() = %+v", list)
 	}
 }

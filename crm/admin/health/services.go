@@ -98,7 +98,11 @@ func (s *service) monitored() bool {
 
 // downServices lists the services that should run and do not. What the cluster is to leave alone is not among them.
 func (o *Outlook) downServices() []*service {
-	return slices.DeleteFunc(services(o.Cluster), func(s *service) bool { return s.up() || !s.managed() || s.leftRunning() })
+	failing := failingIgnored(o.Cluster)
+	return slices.DeleteFunc(services(o.Cluster), func(s *service) bool {
+		up := slices.ContainsFunc(s.instances, func(r *model.Resource) bool { return s.provides(r) && !failing[r] })
+		return up || !s.managed() || s.leftRunning()
+	})
 }
 
 // Homeless tells of services that should run and do not, where no failure says why.

@@ -1,10 +1,12 @@
 package health
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/agentstate"
 	"github.com/quorate/quorate/crm/policy"
 )
 
@@ -12,6 +14,9 @@ import (
 // Their places are compared in a small cluster only: in a large one that would hold up each command.
 func Weakening(before, after *admin.View, now time.Time) (texts []string) {
 	texts = append(fencedAfter(before, after, now), ticketsAfter(before, after, now)...)
+	for _, d := range agentstate.Differences(&before.Document.Config, &after.Document.Config) {
+		texts = append(texts, fmt.Sprintf("after this change: %s is not as the agent has recorded it, so that stale data of %s may be promoted", d, d.Resource))
+	}
 	fresh, _ := exposuresOf(after, now)
 	if len(fresh) == 0 {
 		return texts

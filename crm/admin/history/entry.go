@@ -150,7 +150,7 @@ func (e *entry) fencings() {
 		switch {
 		case !f.OK:
 			step.Result, step.Detail = resultFailed, shortened(f.Detail)
-		case f.By == "":
+		case f.Confirmed():
 			step.Result, step.By = resultConfirmed, cmp.Or(f.Actor, "an administrator")
 		case f.Device == "":
 			step.Result, step.Detail = resultOK, f.Op
@@ -169,7 +169,7 @@ func (e *entry) fencings() {
 // unannounced adds the step of a fencing that the log did not dispatch: a confirmation, or that by one of two nodes.
 func (e *entry) unannounced(in *api.Incident, f *command.FencingRecord) *api.IncidentStep {
 	began := e.Now
-	if f.By != "" && f.Started > 0 && f.Started < f.Ended {
+	if !f.Confirmed() && f.Started > 0 && f.Started < f.Ended {
 		began = e.Now.Add(-time.Duration(f.Ended-f.Started) * time.Millisecond) // early by up to a second
 		if f.By == e.node && e.OwnFencing.After(began) && e.OwnFencing.Before(e.Now) {
 			began = e.OwnFencing

@@ -77,7 +77,7 @@ func base(instance string) string {
 // fencingAfter returns the first fencing of a node that succeeded after an index, or nil.
 func fencingAfter(fencings []command.FencingRecord, node string, index uint64) *command.FencingRecord {
 	for i := range fencings {
-		if f := &fencings[i]; f.Target == node && f.OK && f.By != "" && f.Index > index {
+		if f := &fencings[i]; f.Target == node && f.OK && !f.Confirmed() && f.Index > index {
 			return f
 		}
 	}

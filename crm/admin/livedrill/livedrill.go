@@ -80,7 +80,7 @@ func Prepare(ctx context.Context, cl *client.Client, in policy.Input, snap *edit
 	if err != nil {
 		return nil, err
 	}
-	d.Expected, err = drill.PlayOn(rest, in, snap, d.Scenario)
+	d.Expected, err = drill.PlayOn(rest, in, snap, v.Leader, d.Scenario)
 	return d, err
 }
 

@@ -139,7 +139,7 @@ func (f *Findings) members(conf *corosync.Config, doc *cib.Document) {
 		case !slices.Equal(numbers(m), numbers(members[0])):
 			f.add(Blocks, where, "give each node an address on each ring", "%s has other rings than %s", m.Name, members[0].Name)
 		case m.Votes != 1:
-			f.add(Blocks, where, "give each node one vote", "%s has %d votes, and another part of a split cluster would go on in Quorate", m.Name, m.Votes)
+			f.add(Blocks, where, "give each node one vote", "%s has %d votes, and another part of a split cluster would continue in Quorate", m.Name, m.Votes)
 		}
 	}
 	for i := range doc.Config.Nodes {
@@ -164,7 +164,7 @@ func (f *Findings) quorum(conf *corosync.Config) {
 		}
 	}
 	if len(conf.Nodes) == 2 {
-		f.add(Translated, "quorum", "", "one of two nodes goes on when it has fenced the other, and waits for the other after a boot")
+		f.add(Translated, "quorum", "", "one of two nodes continues when it has fenced the other, and waits for the other after a boot")
 	}
 	if t := timingOf(conf); t.DeadAfter != "" {
 		f.add(Translated, "corosync.conf", "", "token becomes dead-after=%s and quorum-timeout=%s", t.DeadAfter, t.QuorumTimeout)
@@ -190,7 +190,7 @@ func (f *Findings) properties(doc *cib.Document, nodes int) {
 		f.add(Blocks, where, sbdRemedy, "the cluster relies on sbd's watchdog, which cannot be handed over")
 	}
 	if nodes == 2 && !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
-		f.add(Differs, where, "configure fencing, or add a witness after the move", "without fencing, neither of two nodes goes on when the other is lost")
+		f.add(Differs, where, "configure fencing, or add a witness after the move", "without fencing, neither of two nodes continues when the other is lost")
 	}
 	if cib.EffectiveProperty(doc, "no-quorum-policy") == "ignore" {
 		f.add(Differs, where, "", "with no-quorum-policy=ignore a node without quorum keeps its services, and starts none")

@@ -34,7 +34,7 @@ func Foresee(before, after *admin.View) (*Effect, error) {
 	fencing := fencingTime(after, e.Summary, now)
 	for i := range f.Outages {
 		if o := &f.Outages[i]; o.Fenced {
-			o.Worst, o.Guessed = o.Worst+fencing, true
+			o.Span = o.Plus(fencing)
 		}
 	}
 	e.Interrupted = interruptions(e.Summary, f.Outages)
@@ -44,19 +44,18 @@ func Foresee(before, after *admin.View) (*Effect, error) {
 	return e, nil
 }
 
-// fencingTime is how long the fencings of a decision take at worst. Without a cluster it goes by fencing-timeout.
-func fencingTime(v *admin.View, summary []policy.Change, now time.Time) (longest time.Duration) {
+// fencingTime is how long the fencings of a decision take. Without a cluster it goes by fencing-timeout.
+func fencingTime(v *admin.View, summary []policy.Change, now time.Time) (longest forecast.Span) {
 	for _, ch := range summary {
 		if ch.Verb != "Fence" {
 			continue
 		}
 		ms, _ := cib.ParseInterval(cib.EffectiveProperty(v.Document, "fencing-timeout")) // the configuration was checked
-		longest = max(longest, time.Duration(ms)*time.Millisecond)
+		longest.Worst = max(longest.Worst, time.Duration(ms)*time.Millisecond)
 		if v.State == nil {
-			continue
-		}
-		if took, err := failover.UntilRecovery(v.State, ch.Node, v.Leader, now); err == nil {
-			longest = max(longest, took)
+			longest.Unrecorded = forecast.Fencing
+		} else if took, err := failover.UntilRecovery(v.State, ch.Node, v.Leader, now); err == nil {
+			longest = forecast.Longer(longest, took)
 		}
 	}
 	return longest
@@ -106,7 +105,7 @@ func interruptions(summary []policy.Change, outages []forecast.Outage) (list []a
 }
 
 func interruption(name, verb string, o *forecast.Outage) api.Interruption {
-	i := api.Interruption{Resource: name, Node: o.Node, Milliseconds: o.Expected().Milliseconds(), Recorded: !o.Guessed, Worst: o.Worst.Milliseconds()}
+	i := api.Interruption{Resource: name, Node: o.Node, Milliseconds: -1}
 	switch {
 	case verb == "Demote" || o.To == "" && o.Demoted && verb != "Stop":
 		i.How = "is demoted"
@@ -119,8 +118,9 @@ func interruption(name, verb string, o *forecast.Outage) api.Interruption {
 	default:
 		i.How = "restarts"
 	}
-	if o.To == "" {
-		i.Milliseconds, i.Recorded, i.Worst = -1, false, 0
+	if o.To != "" {
+		i.Milliseconds, i.Recorded, i.Worst = o.Expected().Milliseconds(), o.Unrecorded == 0, o.Worst.Milliseconds()
+		i.Usual, i.Unrecorded = o.Usual.Milliseconds(), o.Unrecorded.String()
 	}
 	return i
 }

@@ -8,10 +8,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/admin/agentstate"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
@@ -57,9 +59,14 @@ func (p *Planner) Make(ctx context.Context, base *editor.Snapshot, doc *cib.Docu
 			doc = same
 		}
 	}
+	var kept []string
+	if base.State != nil {
+		doc, kept = agentstate.Keep(base.Doc, doc)
+	}
 	out := &Plan{Format: format, Source: source, Made: time.Now().UTC().Truncate(time.Second), Base: base, Edits: cib.Diff(base.Doc, doc)}
 	out.Plan = api.Plan{Changes: []string{}, Actions: []string{}, Interrupted: []api.Interruption{}, Risks: []string{}, Standing: []string{}}
 	if len(out.Edits) == 0 {
+		out.Risks = append(out.Risks, kept...)
 		return out, nil
 	}
 	out.Changes = cib.Describe(base.Doc, out.Edits)
@@ -83,7 +90,7 @@ func (p *Planner) Make(ctx context.Context, base *editor.Snapshot, doc *cib.Docu
 	fresh, standing := newRisks(base, doc, effect.Summary)
 	out.Risks, out.Standing = append(out.Risks, fresh...), append(out.Standing, standing...)
 	p.problems(ctx, out, doc, file)
-	out.Risks = append(out.Risks, effect.Weakens...)
+	out.Risks = append(out.Risks, slices.Concat(effect.Weakens, kept)...)
 	if out.Content, err = command.EncodeChanges(out.Edits); err != nil {
 		return nil, err
 	}

@@ -4,24 +4,18 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/api"
 )
 
 // Describe is an interruption for people.
 func Describe(i *api.Interruption) string {
 	text := fmt.Sprintf("%s on %s %s", i.Resource, i.Node, i.How)
-	length := func(ms int64) time.Duration {
-		return (time.Duration(ms) * time.Millisecond).Round(10 * time.Millisecond)
-	}
-	switch {
-	case i.Milliseconds < 0:
+	if i.Milliseconds < 0 {
 		return text
-	case i.Recorded:
-		return fmt.Sprintf("%s, down for about %v (as recorded), at most %v (by timeouts)", text, length(i.Milliseconds), length(i.Worst))
 	}
-	return fmt.Sprintf("%s, down for at most %v (by timeouts)", text, length(i.Worst))
+	return text + ", down for " + forecast.Describe(i.Usual, i.Worst, i.Unrecorded)
 }
 
 // Warnings are the risks that the change brings, without its errors.
@@ -33,9 +27,6 @@ func (p *Plan) withoutErrors(list []string) []string {
 
 // String is the plan for people.
 func (p *Plan) String() string {
-	if len(p.Edits) == 0 {
-		return "Nothing to change.\n"
-	}
 	var b strings.Builder
 	list := func(title, mark string, lines []string) {
 		if len(lines) > 0 {
@@ -43,6 +34,11 @@ func (p *Plan) String() string {
 		}
 	}
 	warnings := p.Warnings()
+	if len(p.Edits) == 0 {
+		b.WriteString("Nothing to change.\n")
+		list("\nWarnings:", "  ! ", warnings)
+		return b.String()
+	}
 	if p.removal != "" {
 		b.WriteString(p.removal + ".\n\n")
 		warnings = warnings[1:]

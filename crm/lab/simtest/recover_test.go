@@ -49,6 +49,9 @@ func (w *world) goesOn() {
 		return
 	}
 	first := w.machines[0]
+	for _, f := range first.proc.n.State().Fencing {
+		w.want(f.Confirmed() == (f.Actor == "uid:0"), "Confirmed() = %v for %+v", f.Confirmed(), f)
+	}
 	for _, m := range w.machines {
 		got, want := m.proc.n.Members(), first.proc.n.Members()
 		w.want(reflect.DeepEqual(got, want), "%s has the members %+v, %s has %+v", m.name, got, first.name, want)

@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"strings"
 	"testing"
 	"time"
 )
@@ -36,6 +37,9 @@ func TestSilentRunner_IsFenced(t *testing.T) {
 			w.want(len(w.power.log) == 0, "fenced too early: %v", w.power.log)
 			w.run(w.now + 9*time.Second)
 			w.want(len(w.power.log) == 1 && !m.frozen, "fencings: %v, want one of %s", w.power.log, m.name)
+			if records := w.newestState().Fencing; len(w.machines) == 2 {
+				w.want(len(records) == 1 && strings.Contains(records[0].Reason, "its runner does not answer"), "the record is %+v", records)
+			}
 		}}
 		fail(t, simulate(t, cfg), cfg)
 	}

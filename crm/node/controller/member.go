@@ -344,9 +344,9 @@ func (m *Member) Fence(target string, wall time.Time) (*Question, error) {
 	return &Question{State: s, Node: m.cfg.Node, Now: wall}, nil
 }
 
-// Fenced turns the answer to the question q of Fence into the fencing to carry out, with the policy's action, reason and
-// delay. The result given to Finished is reported like those of stops without quorum. The error says why there is none.
-func (m *Member) Fenced(target string, q *Question, a *Answer, wall time.Time) (command.Pending, error) {
+// Fenced turns the answer to the question q of Fence into the fencing to carry out, with the policy's action and delay.
+// The result given to Finished is reported like those of stops without quorum. The error says why there is none.
+func (m *Member) Fenced(target, reason string, q *Question, a *Answer, wall time.Time) (command.Pending, error) {
 	var none command.Pending
 	if a.Err != nil {
 		return none, a.Err
@@ -363,6 +363,7 @@ func (m *Member) Fenced(target string, q *Question, a *Answer, wall time.Time) (
 			break
 		}
 	}
+	p.Reason = reason
 	p = m.ownFencing(p, target, q.State.Member(target).Incarnation, wall)
 	if q.State.Feature >= command.Level4 {
 		// No leader has the term 0, and no other fencing has this number.
@@ -377,7 +378,7 @@ func (m *Member) ConfirmDown(target, actor string, wall time.Time) {
 	p := command.Pending{Task: "stonith", FenceOp: "off", Actor: actor}
 	if mem := m.state.Member(target); mem != nil {
 		p = m.ownFencing(p, target, mem.Incarnation, wall)
-		m.Finished(p.ID, command.Result{LastChange: wall.Unix(), ExitReason: "confirmed by an administrator"})
+		m.Finished(p.ID, command.Result{LastChange: wall.Unix(), ExitReason: command.ConfirmedDetail})
 	}
 }
 
@@ -386,9 +387,6 @@ func (m *Member) ownFencing(p command.Pending, target string, incarnation uint64
 	p.ID = command.ActionID{Transition: m.cfg.Incarnation, Action: m.soloNumber}
 	p.Node, p.Incarnation, p.Since = m.cfg.Node, m.cfg.Incarnation, wall.Unix()
 	p.Target, p.TargetIncarnation = target, incarnation
-	if p.Reason == "" && p.Actor == "" {
-		p.Reason = "one of two voters is gone, the other continues when it is off"
-	}
 	m.fences[p.ID] = localFencing{action: p}
 	return p
 }

@@ -30,6 +30,15 @@ type FencingRecord struct {
 	Evidence *Evidence `cbor:"14,keyasint,omitempty"`
 }
 
+// ConfirmedDetail is the detail of a fencing that consists in an administrator's confirmation.
+const ConfirmedDetail = "confirmed by an administrator"
+
+// Confirmed reports whether an administrator has confirmed that the target is off, and nothing has switched it. After a
+// recovery By names the node that took the confirmation.
+func (f *FencingRecord) Confirmed() bool {
+	return f.OK && (f.By == "" || f.Device == "" && f.Detail == ConfirmedDetail)
+}
+
 // FencingFailures returns the failed attempts to fence the target, newest first, since one succeeded or the
 // configuration was changed.
 func (s *State) FencingFailures(target string) (list []FencingRecord) {
@@ -196,7 +205,7 @@ func (n *State) confirmDown(name, actor string, timeMS int64, out *Outcome) erro
 		return fmt.Errorf("node %s is online: it cannot be confirmed as down", name)
 	}
 	n.fencedAs(FencingRecord{Target: name, Op: "off", OK: true,
-		Detail: "confirmed by an administrator", Actor: actor, Ended: timeMS, Index: n.Index})
+		Detail: ConfirmedDetail, Actor: actor, Ended: timeMS, Index: n.Index})
 	n.down(name, timeMS, out)
 	return nil
 }

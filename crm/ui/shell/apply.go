@@ -211,7 +211,7 @@ func (s *Shell) cmdImport(c *call) error {
 	if err != nil {
 		return err
 	}
-	want := plan.Wanted(base, plan.KeepCluster(base, up))
+	want := s.keepAgentState(base, plan.Wanted(base, plan.KeepCluster(base, up)))
 	changes := cib.Diff(base.Doc, want)
 	if len(changes) == 0 {
 		s.printf("Nothing to change.\n")

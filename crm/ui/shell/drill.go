@@ -1,12 +1,13 @@
 package shell
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/admin/drill"
+	"github.com/quorate/quorate/crm/admin/forecast"
+	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 )
 
@@ -58,9 +59,17 @@ func (s *Shell) cmdDrill(c *call) error {
 	if err != nil {
 		return explain(err)
 	}
+	leader := ""
+	if snap.State != nil {
+		now, err := s.cluster().ReadBy(c.ctx, (*editor.Live).Overview)
+		if err != nil {
+			return explain(err)
+		}
+		leader = now.Leader
+	}
 	var gone []string
 	for _, sc := range list {
-		r, err := drill.PlayOn(rest, in, snap, sc)
+		r, err := drill.PlayOn(rest, in, snap, leader, sc)
 		if err != nil {
 			return err
 		}
@@ -115,10 +124,7 @@ func printDrill(s *Shell, r *drill.Result) {
 		case v.Milliseconds < 0:
 			away = "DOES NOT COME BACK"
 		case v.Worst > 0:
-			away = fmt.Sprintf("at most %v", milliseconds(v.Worst).Round(100*time.Millisecond))
-			if v.Recorded {
-				away += fmt.Sprintf(" (%v with operations as recorded and fencing at its timeout)", milliseconds(v.Milliseconds).Round(100*time.Millisecond))
-			}
+			away = forecast.Describe(v.Usual, v.Worst, v.Unrecorded)
 		}
 		rows = append(rows, []string{v.Resource, strings.Join(v.Before, ", "), orNone(strings.Join(v.After, ", ")), away})
 	}

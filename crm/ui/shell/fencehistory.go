@@ -39,7 +39,7 @@ func (s *Shell) cmdFencingHistory(c *call) error {
 // evidenceText tells what is known of a fencing beside its result.
 func evidenceText(f *command.FencingRecord) string {
 	var b strings.Builder
-	if f.By != "" {
+	if !f.Confirmed() {
 		asked := "the cluster"
 		if f.Actor != "" {
 			asked = f.Actor

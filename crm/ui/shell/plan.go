@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin/agentstate"
 	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
@@ -32,6 +33,18 @@ func (s *Shell) planReturn(ctx context.Context, base *editor.Snapshot, doc *cib.
 	}
 	p.Errors = nil
 	return p, nil
+}
+
+// keepAgentState is for whole configurations that are stored without a plan: it leaves what agents have recorded as it is.
+func (s *Shell) keepAgentState(base *editor.Snapshot, doc *cib.Document) *cib.Document {
+	if base.State == nil {
+		return doc
+	}
+	doc, warnings := agentstate.Keep(base.Doc, doc)
+	for _, text := range warnings {
+		s.warn("%s", text)
+	}
+	return doc
 }
 
 // counted says how many objects a change has.
@@ -196,7 +209,7 @@ func (s *Shell) cmdApply(c *call) error {
 // carryOut applies a plan that was confirmed, by its id, by --yes or by a person. command is what to type again.
 func (s *Shell) carryOut(c *call, p *plan.Plan, o *planOptions, command string) error {
 	if len(p.Edits) == 0 {
-		s.printf("Nothing to change.\n")
+		s.printf("%s", p)
 		return nil
 	}
 	if err := p.Check(o.id, s.opts.force); err != nil {

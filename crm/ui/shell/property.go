@@ -36,7 +36,7 @@ func (s *Shell) setProperty(c *call, name, value string) error {
 func fencingText(f *command.FencingRecord) string {
 	text := fmt.Sprintf("%s of %s", f.Op, f.Target)
 	switch {
-	case f.By != "":
+	case !f.Confirmed():
 		text += " by " + f.By
 	case f.Actor != "":
 		text += " confirmed by " + f.Actor
@@ -53,7 +53,7 @@ func fencingText(f *command.FencingRecord) string {
 	if f.Late {
 		text += ", reported after the cluster had stopped waiting"
 	}
-	if f.Detail != "" && f.By != "" { // a confirmation's only says that it is one
+	if f.Detail != "" && !f.Confirmed() { // a confirmation's only says that it is one
 		text += ": " + f.Detail
 	}
 	return text

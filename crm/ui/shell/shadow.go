@@ -487,7 +487,7 @@ func (s *Shell) cmdShadowImport(c *call) error {
 	if err := s.makeShadow(name, base.Doc, true); err != nil {
 		return err
 	}
-	whole := plan.Wanted(base, plan.KeepCluster(base, doc))
+	whole := s.keepAgentState(base, plan.Wanted(base, plan.KeepCluster(base, doc)))
 	whole.Status, whole.Head = doc.Status, doc.Head
 	if err := os.WriteFile(file, cibxml.Write(whole, cibxml.Options{}), 0o600); err != nil {
 		return err

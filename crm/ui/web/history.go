@@ -70,7 +70,7 @@ func moments(st *command.State, steps []history.Step, incidents []api.Incident, 
 	}
 	for _, f := range st.Fencing {
 		text := fmt.Sprintf("%s of %s by %s", f.Op, f.Target, f.By)
-		if f.By == "" && f.OK {
+		if f.Confirmed() {
 			text = fmt.Sprintf("%s confirmed that %s is off", cmp.Or(f.Actor, "an administrator"), f.Target)
 		}
 		if !f.OK {

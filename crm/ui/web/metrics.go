@@ -145,7 +145,7 @@ func nodes(out samples, c *model.Cluster) {
 				out.add("ha_cluster_pacemaker_node_attributes", "Metadata of the cluster nodes; one line per node attribute", 1, "node", n.Name, "name", name, "value", value)
 			}
 		}
-		out.add("quorate_node_online", "Whether the cluster counts on the node; a node that is down is told by the others.", number(n.Online && !n.Unclean), "node", n.Name)
+		out.add("quorate_node_online", "Whether the cluster counts on the node; a node that is down is reported by the others.", number(n.Online && !n.Unclean), "node", n.Name)
 	}
 }
 

@@ -24,7 +24,7 @@ function notice(n, i) {
   const level = VERDICTS[n.severity];
   const actions = [
     n.offer === 'clearstate' && orderButton({ label: `Confirm that ${n.node} is off`, do: 'clearstate', on: n.node, target: 'node' }, 'danger'),
-    n.resource && h('a.button', { href: '/service/' + encodeURIComponent(base(n.resource)) }, `Open ${n.resource}`),
+    n.resource && h('a.button', { href: '/service/' + encodeURIComponent(base(n.resource)) }, `Open ${base(n.resource)}`),
     n.node && h('a.button', { href: '/node/' + encodeURIComponent(n.node) }, `Open ${n.node}`),
   ].filter(Boolean);
   const head = [h(`strong.level.${level.tone}`, icon(level.tone), level.text), h('span', n.what)];

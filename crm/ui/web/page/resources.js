@@ -30,7 +30,8 @@ export function instanceState(r, status) {
   if (r.failed) return { tone: 'bad', text: 'Failed' };
   const task = DOING[r.pending] ?? doing.get(r.id);
   if (task) return { tone: 'busy', text: task };
-  if (!r.nodes && (down.has(r.id) || down.has(base(r.id)))) return { tone: 'bad', text: failed.has(base(r.id)) ? 'Down, failed' : 'Down' };
+  // With on-fail=ignore a resource that is down still has its node.
+  if ((!r.nodes || failed.has(base(r.id))) && (down.has(r.id) || down.has(base(r.id)))) return { tone: 'bad', text: failed.has(base(r.id)) ? 'Down, failed' : 'Down' };
   if (!r.managed) return { tone: 'warn', text: r.nodes ? 'Unmanaged' : 'Stopped, unmanaged' };
   if (!r.nodes) return { tone: 'off', text: 'Stopped' };
   if (r.degraded) return { tone: 'warn', text: 'Degraded' };
