@@ -66,9 +66,9 @@ test-sites: build ## the guide to two sites with Debian 13's booth and an arbitr
 test-manual: build ## follows the tour and the guides on machines of namespaces: needs root, and the packages that test-services installs (PAGES=libvirt: a real guest)
 	@.ci/services/manual.py $(PAGES)
 
-test-migrate: build ## real Pacemaker 2.1 and 3.0 moved to Quorate and back, with a fault at each step: needs root (SHORT=1: one round trip)
+test-migrate: build ## real Pacemaker 2.1 and 3.0 moved to Quorate and back, with a fault at each step: needs root; goes on where it was stopped (SHORT=1: one round trip)
 	@python3 -B .ci/migrate/test_judge.py
-	@.ci/migrate/run $(if $(SHORT),--short) $(CASES)
+	@.ci/migrate/run $(if $(SHORT),--short) $(if $(JOBS),--jobs $(JOBS)) $(CASES)
 
 # Pacemaker is that of this machine's Debian, unpacked beside it, or with PEER_ROOT=DIR that of a root such as .ci/debian-root makes.
 TWIN ?= $(if $(SHORT),control short)

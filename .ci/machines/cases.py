@@ -5,6 +5,7 @@ A case may return a measurement for the report.
 import time
 from collections.abc import Callable
 
+import moving
 from cluster import GUEST, ISCSI_DISK, Cluster, Setup
 from counts import running
 from machines import SHARED_DISK, Failure, Machine, eventually, expect
@@ -286,4 +287,6 @@ CLUSTERS: dict[Setup, dict[str, Case]] = {
         "dead-lun": cut_with_dead_lun, "hang": hang, "panic": panic, "reboot": reboot, "pause": pause_and_resume},
     Setup("scsi", "scsi"): {"cut": revoke},
     Setup("upgrade", "power", nfs=True, released=True): {"back": way_back, "rolling": upgrade},
+    Setup("pacemaker", "disk", nfs=True, pacemaker=True): {
+        "over": moving.over, "replication": replication, "panic": panic, "back": moving.back, "sbd-panic": panic},
 }

@@ -47,6 +47,7 @@ class Setup:
     fencing: Literal["power", "disk", "watchdog", "scsi"]
     nfs: bool = False       # whether it has examples/nfs-drbd, too
     released: bool = False  # whether it begins with the packages of the last release
+    pacemaker: bool = False  # whether it begins under Pacemaker, with DRBD and without LVM: see moving.py
 
 
 def on_each(machines: Iterable[Machine], work: Callable[[Machine], object]) -> None:
@@ -55,6 +56,8 @@ def on_each(machines: Iterable[Machine], work: Callable[[Machine], object]) -> N
 
 
 class Cluster:
+    volume = "vg"  # the resource that lets the store write
+
     def __init__(self, lab: Lab, setup: Setup, packages: Path, released_packages: Path) -> None:
         self.lab, self.setup, self.packages, self.released_packages = lab, setup, packages, released_packages
         self.faults: list[Fault] = []
@@ -171,14 +174,17 @@ class Cluster:
         """Whether DRBD's handler keeps a node with old data from being promoted."""
         return "drbd-fence-by-handler" in machine.run("cibadmin -Q -o constraints", timeout=30)
 
+    def expect_drbd(self) -> None:
+        for machine in self.pair:
+            drbd = machine.run("cat /proc/drbd", timeout=30)
+            expect("cs:Connected" in drbd and "ds:UpToDate/UpToDate" in drbd, f"DRBD on {machine.name}: {drbd}")
+        expect(not self.fence_constraint(self.pair[0]), "the constraint of DRBD's handler is still there")
+
     def expect_whole(self) -> None:
         """What costs the machines nothing is looked at first."""
         self.expect_service(time.time() - 2)
         if self.setup.nfs:
-            for machine in self.pair:
-                drbd = machine.run("cat /proc/drbd", timeout=30)
-                expect("cs:Connected" in drbd and "ds:UpToDate/UpToDate" in drbd, f"DRBD on {machine.name}: {drbd}")
-            expect(not self.fence_constraint(self.pair[0]), "the constraint of DRBD's handler is still there")
+            self.expect_drbd()
         for machine in self.members:
             machine.run("test -S /run/quorate/api.sock", timeout=30)
         self.pair[0].run("crm wait --timeout 60s")
@@ -208,7 +214,7 @@ class Cluster:
         found = counts.findings(records, self.rules, self.faults)
         for writer in self.writers:
             if isinstance(writer, StoreWriter):
-                found += counts.late_writes(records, "vg", list(writer.acks))
+                found += counts.late_writes(records, self.volume, list(writer.acks))
         new = [finding for finding in found if finding not in self.reported]
         self.reported.update(new)
         return new

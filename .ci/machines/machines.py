@@ -90,14 +90,14 @@ def host_khz() -> int:
 class Machine:
     """One process of QEMU is one boot. It ends with any reset, and the machine is switched on again by a new one."""
 
-    def __init__(self, lab: "Lab", name: str) -> None:
+    def __init__(self, lab: "Lab", name: str, disk: str) -> None:
         self.lab, self.name, self.number = lab, name, NODES[name]
         self.lock = threading.RLock()
         self.qemu: subprocess.Popen[bytes] | None = None
         self.monitor: socket.socket | None = None
         self.ledger_reader: threading.Thread | None = None
         self.told_to_reboot = False  # any other reset counts as a fencing
-        run("qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", f"{lab.image}/base.raw", self.file("qcow2"))
+        run("qemu-img", "create", "-q", "-f", "qcow2", "-F", "raw", "-b", f"{lab.image}/{disk}", self.file("qcow2"))
         run("truncate", "-s", f"{OWN_DISK_MIB}M", self.file("raw"))
 
     def file(self, ending: str) -> str:
@@ -249,13 +249,13 @@ class Lab:
         self.ssh = ("ssh", "-F", f"{image}/ssh_config")
         threading.Thread(target=self.serve_switch, args=[socket.create_server(SWITCH)], daemon=True).start()
 
-    def open(self, folder: str, names: list[str]) -> None:
-        """Switches machines on that have never run."""
+    def open(self, folder: str, names: list[str], system: str = "base.raw") -> None:
+        """Switches machines on that have never run. Each starts from that disk of the image."""
         os.makedirs(folder)
         self.folder, self.records, self.closed = folder, [], False
         for disk, size in SHARED_DISKS.items():
             run("truncate", "-s", f"{size}M", f"{folder}/{disk}.raw")
-        self.machines = {name: Machine(self, name) for name in names}
+        self.machines = {name: Machine(self, name, system) for name in names}
         for machine in self.machines.values():
             for network in NETWORKS:
                 machine.reconnect(network)

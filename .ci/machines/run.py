@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """The built packages on emulated Debian machines with kernels of their own, through faults; judged from outside.
 
-Needs root, an x86-64 host that does nothing else, and the packages of "make dist". Without a case: all of them.
+Needs root, an x86-64 host that does nothing else, and the packages of "make dist". Without a case: all but those
+of the cluster pacemaker, which build on each other and take ten minutes of their own.
 """
 import argparse
 import fcntl
@@ -19,6 +20,7 @@ from cases import CLUSTERS, Case
 from cluster import Cluster, Setup
 from counts import COUNTS, Finding
 from machines import Failure, Lab
+from moving import PacemakerCluster
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -78,7 +80,16 @@ def try_case(cluster: Cluster, case: Case, result: Result) -> None:
         result.gap = max(result.gap, *(writer.longest_gap(fault.begin, min(fault.end, ended)) for writer in cluster.writers))
 
 
-def try_cluster(cluster: Cluster, todo: list[Result], logs: str) -> list[Result]:
+def hold(cluster: Cluster) -> None:
+    """Keeps the machines up after a failure, until a file is removed or the minutes of the run are over."""
+    file = Path(cluster.lab.image, "hold")
+    file.touch()
+    print(f"    look with: {' '.join(cluster.lab.ssh)} alpha; continue with: rm {file}", flush=True)
+    while file.exists():
+        time.sleep(0.5)
+
+
+def try_cluster(cluster: Cluster, todo: list[Result], logs: str, keep: bool) -> list[Result]:
     """Builds a cluster and runs cases on it, up to the first that fails. Returns those that need new machines then."""
     try:
         began = time.time()
@@ -87,7 +98,9 @@ def try_cluster(cluster: Cluster, todo: list[Result], logs: str) -> list[Result]
         except Failure as e:
             print(f"{cluster.setup.name}: the cluster did not come up: {e}", flush=True)
             cluster.save_logs()
-            return []
+            if not keep:
+                return []
+            hold(cluster)
         print(f"{cluster.setup.name:<21}{'up':<7}{time.time() - began:>5.0f}", flush=True)
         while todo:
             result, *todo = todo
@@ -96,8 +109,10 @@ def try_cluster(cluster: Cluster, todo: list[Result], logs: str) -> list[Result]
             if result.found:
                 cluster.save_logs()
                 print(f"    the logs are in {logs}", flush=True)
-                break
-        return todo
+                if not keep:
+                    break
+                hold(cluster)
+        return [] if cluster.setup.pacemaker else todo
     finally:
         cluster.close()
 
@@ -115,7 +130,7 @@ def out_of_time(*_: object) -> None:
     raise OutOfTime
 
 
-def run_cases(names: list[str], folder: str, packages: Path, minutes: float) -> int:
+def run_cases(names: list[str], folder: str, packages: Path, minutes: float, keep: bool) -> int:
     began = time.time()
     results = [Result(name) for name in names]
     logs = f"{folder}/logs"
@@ -131,8 +146,9 @@ def run_cases(names: list[str], folder: str, packages: Path, minutes: float) -> 
         for setup in CLUSTERS:
             todo = [result for result in results if result.name.startswith(f"{setup.name}:")]
             while todo:
-                cluster = Cluster(lab, setup, packages, ROOT / f"bin/releases/{RELEASE}.packages")
-                todo = try_cluster(cluster, todo, f"{logs}/{todo[0].name.replace(':', '-')}")
+                kind = PacemakerCluster if setup.pacemaker else Cluster
+                cluster = kind(lab, setup, packages, ROOT / f"bin/releases/{RELEASE}.packages")
+                todo = try_cluster(cluster, todo, f"{logs}/{todo[0].name.replace(':', '-')}", keep)
     except OutOfTime:
         print(f"the run was ended after {(time.time() - began) / 60:.0f} minutes")
     except Exception:  # a fault of the lab must not cost the report
@@ -149,16 +165,18 @@ def main() -> int:
     parser.add_argument("--packages", type=Path, default=ROOT / "dist")
     parser.add_argument("--minutes", type=float, default=35, help="after which cases that are left count as failed")
     parser.add_argument("--prepare", action="store_true", help="only make the image and the package of the last release")
+    parser.add_argument("--keep", action="store_true", help="after a failure, keep the machines up, and then continue on them")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("cases", nargs="*", metavar="CLUSTER[:CASE]", help=" ".join(NAMES))
     args = parser.parse_args()
     for wanted in args.cases:
         if not any(wanted in (name, name.partition(":")[0]) for name in NAMES):
             parser.error(f"no case {wanted!r}: there are {', '.join(NAMES)}")
-    names = [name for name in NAMES if not args.cases or {name, name.partition(":")[0]} & set(args.cases)]
+    chosen = set(args.cases or (setup.name for setup in CLUSTERS if not setup.pacemaker))
+    names = [name for name in NAMES if {name, name.partition(":")[0]} & chosen]
     folder = os.path.abspath(args.folder)
     if args.inside:
-        return run_cases(names, folder, args.packages, args.minutes)
+        return run_cases(names, folder, args.packages, args.minutes, args.keep)
     if os.getuid() or os.uname().machine != "x86_64":
         sys.exit("FAILED, nothing was tried: it needs root on an x86-64 host")
     os.makedirs(folder, mode=0o700, exist_ok=True)
@@ -169,6 +187,8 @@ def main() -> int:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             install_tools()
             subprocess.run([HERE / "build-image", folder], check=True)
+            if any(name.startswith("pacemaker:") for name in names):
+                subprocess.run([HERE / "add-pacemaker", folder], check=True)
             if any(name.startswith("upgrade:") for name in names):
                 subprocess.run([HERE / "release-package", RELEASE], check=True)
         except BlockingIOError:

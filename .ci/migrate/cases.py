@@ -7,14 +7,10 @@ from cluster import Cluster, expect
 from machines import CRM, IDS, until
 
 GOALS = {"run": "Quorate", "back": "Pacemaker"}
-# The steps at whose beginning a fault comes, by what crm prints.
-STEPS = {
-    "run": ["forming Quorate", "copying configuration", "phase freezing", "into maintenance", "freezing+copying configuration",
-            "phase detaching", "masking and stopping", "phase managing", "stopping corosync"],
-    "back": ["starting Pacemaker in maintenance", "phase holding", "copying configuration", "checking that Pacemaker",
-             "phase thawing", "ending Pacemaker's maintenance", "removing Quorate"],
-}
-FAULTS = ("kill", "interrupt", "power", "own-power", "cut")
+HOLD = """#!/bin/bash
+[ "$1" != mask ] || { touch /run/masking; until [ -e /run/placed ]; do sleep 0.1; done; }
+exec -a systemctl /usr/bin/systemctl.real "$@"
+"""
 
 
 def round_trip(c: Cluster) -> None:
@@ -39,16 +35,19 @@ def round_trip(c: Cluster) -> None:
     c.must("n1", "run", measure=True)
     c.managed_by("Quorate")
     c.judge(since)
+    until("the guards to end", lambda: all(m.sh("! systemctl is-active quorate-migrate") for m in c.n.values()))
     for name in c.n:
         expect(f"{name}({IDS[name]})" in n1.sh(f"{CRM} node list"), f"{name} has another id")
     holder = c.n[min(judge.Places(c.events()).active["unit"])]
     expect("Restart=no" in holder.sh("cat /run/systemd/system/lab.service.d/zz-quorate.conf"), "systemd may restart the adopted unit")
 
     since, victim = len(c.events()), min(set(c.n) - {"n1"}, key=lambda n: n not in judge.Places(c.events()).promoted["lazy"])
-    with c.lab.power:
-        c.n[victim].power_off()
-    until("the fencing", lambda: judge.Event("Quorate", victim, "fence", "-") in c.events()[since:])
-    c.settle()
+    if c.lab.setup.fencing == "power":
+        with c.lab.power:
+            c.n[victim].power_off()
+    else:
+        c.n[victim].cut()  # it has to end itself
+    c.recover(victim, since)
     c.judge(since, victim)
 
     n1.sh(f"{CRM} configure primitive added ocf:traced:Lazy params passwd=sealed op monitor interval=20s timeout=60s")
@@ -74,6 +73,7 @@ def refusals(c: Cluster) -> None:
         ("chmod g+w /usr/sbin/fence_lab", "chmod g-w /usr/sbin/fence_lab", "others than root can change /usr/sbin/fence_lab"),
         ("systemd-run --unit=rider --property=PartOf=corosync.service sleep 600", "systemctl stop rider", "rider.service would stop with corosync"),
         ("cp /bin/sleep /root/sbd; systemd-run --unit=named /root/sbd 600", "systemctl stop named", "sbd runs"),
+        ("mv /root/.ssh/id_ed25519 /root/away", "mv /root/away /root/.ssh/id_ed25519", "root cannot log in from there to n1"),
         ("mv /root/.ssh /root/away", "mv /root/away /root/.ssh", "it was not inspected"),
     ]:
         n2.sh(make)
@@ -106,15 +106,68 @@ def history(c: Cluster) -> None:
     expect("Nothing blocks" in c.must("n1", "inspect /root/report.tar.*"), "the report blocks")
 
 
+def handler(c: Cluster) -> None:
+    """A constraint that DRBD's handler places at the last moment of Pacemaker, or afterwards, reaches Quorate."""
+    def place(name: str) -> None:
+        constraint = f'<rsc_location id="drbd-fence-by-handler-{name}" rsc="db-clone" role="Promoted" node="nowhere" score="-INFINITY"/>'
+        c.n["n2"].sh(f"cibadmin -C -o constraints -X '{constraint}'")
+
+    def on_step(line: str) -> None:
+        if "masking and stopping" in line:
+            c.n["n2"].sh("until [ -e /run/masking ]; do sleep 0.1; done")
+            c.n["n2"].sh("ln -sfn /usr/lib/quorate/pacemaker /usr/lib/quorate/tools")
+            place("late")
+            c.n["n2"].sh("sleep 1; ln -sfn /usr/libexec/quorate /usr/lib/quorate/tools; touch /run/placed")
+
+    # systemctl holds the handover up, as if the handler had begun just before the tools were switched.
+    since = len(c.events())
+    c.n["n2"].sh("cat >/usr/local/bin/hold; chmod +x /usr/local/bin/hold; mv /usr/bin/systemctl /usr/bin/systemctl.real; "
+                 "ln -s /usr/local/bin/hold /usr/bin/systemctl", stdin=HOLD)
+    code, output = c.migrate("n2", "run", on_step)
+    c.n["n2"].sh("mv /usr/bin/systemctl.real /usr/bin/systemctl")
+    expect(code == 0, output)
+    place("after")
+    c.must("n1", "back")
+    for name in ("late", "after"):
+        c.refused("n1", "inspect", f"drbd-fence-by-handler-{name}")
+        c.n["n1"].sh(f"cibadmin -D -X '<rsc_location id=\"drbd-fence-by-handler-{name}\"/>'")
+    c.settle()
+    c.judge(since)
+
+
+def times(c: Cluster) -> None:
+    """Round trips without a fault, for the time in which nobody manages."""
+    since = len(c.events())
+    for goal in [*GOALS] * 3:
+        c.must("n2", goal, measure=True)
+        c.settle()
+    c.judge(since)
+
+
+def unarmed(c: Cluster) -> None:
+    """A watchdog that Quorate cannot arm shows only when sbd has ended. The cluster then goes back."""
+    since, n3 = len(c.events()), c.n["n3"]
+    settings = n3.sh("cat /etc/quorate/quorated.toml")
+    n3.sh("sed -i -e '/^reset/d' -e 's|\"software\"|\"/dev/missing\"|' /etc/quorate/quorated.toml")
+    c.refused("n1", "run", "no watchdog was armed on n3")
+    expect(c.manager() == "Pacemaker", "Pacemaker does not manage again")
+    c.must("n1", "back")
+    n3.sh("cat >/etc/quorate/quorated.toml", stdin=settings)
+    c.managed_by("Pacemaker")
+    c.settle()
+    c.judge(since)
+
+
 def fault(c: Cluster, goal: str, step: str, kind: str, turn: bool) -> None:
-    """A fault comes at a step. Then the administrator goes on, or with turn goes the other way."""
+    """A fault comes at a step, and a manager has to be in charge by itself. Then the administrator goes on, or with turn goes
+    the other way. n1 is never lost."""
     c.fail_at_home()
     if goal == "back":
         c.must("n1", "run", measure=True)
         c.settle()
     since, awaited = len(c.events()), step.split("+")
-    coordinator = "n2"
-    victim = {"power": c.lab.names[-1], "cut": c.lab.names[-1], "own-power": coordinator}.get(kind)
+    victim = {"power": c.lab.names[-1], "cut": c.lab.names[-1], "own-power": "n2"}.get(kind)
+    coordinator = "n1" if victim == "n2" and kind != "own-power" else "n2"
 
     def on_step(line: str) -> None:
         if not awaited or awaited[0] not in line:
@@ -132,14 +185,13 @@ def fault(c: Cluster, goal: str, step: str, kind: str, turn: bool) -> None:
 
     c.migrate(coordinator, goal, on_step)
     expect(not awaited, f"there was no step '{step}'")
-    then = next(g for g in GOALS if (g != goal) == turn)
-    if kind in ("kill", "own-power"):
-        c.migrate("n1", then)  # it cannot reach its goal without the lost node, but it puts a manager in charge
-    until("a manager", lambda: c.manager() in judge.MANAGERS, limit=30)
+    ended = len(c.events())
+    until("a manager", lambda: any(e.who in judge.MANAGERS and e.operation not in ("probe", "fence") for e in c.events()[ended:]), limit=120)
+    until("the status to name it", lambda: c.manager() in judge.MANAGERS, limit=60, every=3)
     if victim:
-        until("the fencing", lambda: any(e.operation == "fence" and e.node == victim for e in c.events()[since:]))
-        until("ssh on the fenced node", lambda: c.n["n1"].sh(f"ssh -o ConnectTimeout=2 {victim} echo up"))
+        c.recover(victim, since, fenceable=False)
     c.settle()
+    then = next(g for g in GOALS if (g != goal) == turn)
     c.must("n1", then)
     c.managed_by(GOALS[then])
     if then == "run":

@@ -4,10 +4,11 @@ import json
 import os
 import re
 import subprocess
+import time
 from collections.abc import Callable
 
 import judge
-from machines import CRM, HERE, IDS, TOP, Failure, Lab, run, until
+from machines import CRM, HERE, IDS, TOP, WATCHDOG_SECONDS, Failure, Lab, run, until
 
 
 def expect(condition: object, text: str) -> None:
@@ -16,15 +17,20 @@ def expect(condition: object, text: str) -> None:
 
 
 class Cluster:
-    def __init__(self, lab: Lab, services: bool) -> None:
-        """Boots Pacemaker with cluster.crm, or without services with its fencing and options alone."""
+    def __init__(self, lab: Lab) -> None:
+        """Boots Pacemaker with cluster.crm, or for PostgreSQL with its fencing and options alone."""
         self.lab, self.n = lab, lab.machines
         self.gaps: dict[str, list[float]] = {"run": [], "back": []}
         text = (HERE / "cluster.crm").read_text()
-        if not services:
+        if lab.setup.postgresql:
             text = "".join(re.findall(r"^(?:primitive power|rsc_defaults|op_defaults|property) .*\n", text, re.M))
         if "n3" not in lab.names:
-            text = text.replace(" n3: power", "").replace(" n3", "")
+            text = text.replace(" n3: power", "").replace(" n3", "").replace(" password=", ' pcmk_delay_base="n1:6s" password=')
+        if lab.setup.fencing != "power":
+            agent = "external/sbd" if lab.root.name == "bookworm" else "fence_sbd params devices=/dev/slots"
+            text = re.sub(r"^(?:primitive power|fencing_topology) .*\n", "", text, flags=re.M)
+            text += {"disk": f"primitive power stonith:{agent}\n",
+                     "watchdog": f"property stonith-watchdog-timeout={2 * WATCHDOG_SECONDS}s\n"}[lab.setup.fencing]
         self.resources = [r for r in re.findall(r"^primitive (\S+)", text, re.M) if r != "power"]
         cib = self.as_xml("".join(f"node {IDS[n]}: {n}\n" for n in lab.names) + text)
         secret = "/var/lib/pacemaker/lrm/secrets/hidden/passwd"
@@ -37,6 +43,7 @@ class Cluster:
             m.power_on()
         until("Pacemaker", lambda: "dc-uuid" in self.n["n1"].sh("timeout 5 cibadmin --query"))
         self.n["n1"].sh("crm_ticket --ticket siteA --grant --force")
+        self.fail_at_home()
 
     def as_xml(self, statements: str) -> str:
         file = self.lab.folder / "cib.xml"
@@ -59,12 +66,31 @@ class Cluster:
                        for r in self.resources)
 
         def idle() -> bool:
-            quorate = self.manager() == "Quorate"
-            self.n["n1"].sh(f"{CRM} wait --timeout 20s" if quorate else "crm_resource --wait --timeout 20s")
+            self.n["n1"].sh("crm_resource --wait --timeout 20s")  # it reaches the manager in charge
             return complete()
 
         until("all services", complete)
         until("the manager to be idle", idle)
+
+    def recover(self, victim: str, since: int, fenceable: bool = True) -> None:
+        """Waits until a lost node was fenced and has booted. With sbd nothing switches a machine on, and one that has lost
+        its watchdog cannot be fenced, so the lab does that when its services run elsewhere, or would have long since."""
+        def happened(operation: str) -> bool:
+            return any(e.operation == operation and e.node == victim for e in self.events()[since:])
+
+        def elsewhere() -> bool:
+            p = judge.Places(self.events())
+            return all(p.holders(r) - {victim} for r in self.resources if r != "ping")
+
+        if self.lab.setup.fencing == "power":
+            until("the fencing", lambda: happened("fence"))
+        else:
+            end = time.monotonic() + 5 * WATCHDOG_SECONDS
+            until("the services of the lost node", lambda: elsewhere() or not fenceable and time.monotonic() > end)
+            if not happened("fence"):
+                self.lab.reboot(victim)
+        until("ssh on the fenced node", lambda: self.n["n1"].sh(f"ssh -o ConnectTimeout=2 {victim} echo up"), every=1)
+        self.settle()
 
     def fail_at_home(self) -> None:
         """Lets flaky fail on the node that it prefers, so that only its fail count keeps it away."""
@@ -108,7 +134,9 @@ class Cluster:
         expect(self.manager() == manager, f"crm migrate status does not name {manager}")
         for m in self.n.values():
             left = m.sh("ps -e -o comm=").split()
-            for program in ("pacemakerd", "corosync") if manager == "Quorate" else ("quorated",):
+            expect(manager == "Quorate" or not m.sh("dpkg-divert --list quorate; find /usr/sbin -lname '*/quorate/tools/*'"),
+                   f"Pacemaker's tools on {m.name} are not as they were")
+            for program in ("pacemakerd", "corosync", "sbd") if manager == "Quorate" else ("quorated",):
                 expect(program not in left, f"{program} still runs on {m.name}")
 
     def judge(self, since: int, victim: str | None = None) -> None:

@@ -7,7 +7,9 @@ import subprocess
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Literal
 
 HERE = Path(__file__).resolve().parent
 TOP = HERE.parent.parent
@@ -21,6 +23,37 @@ sys-kernel-config.mount sys-kernel-debug.mount sys-kernel-tracing.mount sys-fs-f
 modprobe@.service getty.target timers.target logd.service e2scrub_reap.service pcsd.service pcsd-ruby.service postgresql.service""".split()
 
 
+# The machines have no watchdog of the kernel. sbd runs without one and ends when it would reset its machine, which its unit
+# then does. Quorate gets the software watchdog.
+WATCHDOG_SECONDS = 8
+SBD_UNIT = """[Service]
+ExecStopPost=/bin/sh -c '[ "$SERVICE_RESULT" = success ] || /usr/sbin/lab-reset'
+"""
+SBD_SETTINGS = f"""SBD_WATCHDOG_DEV=/dev/null
+SBD_WATCHDOG_TIMEOUT={WATCHDOG_SECONDS}
+SBD_TIMEOUT_ACTION=noflush,reboot
+SBD_MOVE_TO_ROOT_CGROUP=no
+SBD_OPTS=-R
+"""
+WATCHDOG = f"""[watchdog]
+device = "software"
+time = "{WATCHDOG_SECONDS}s"
+reset = ["/usr/sbin/lab-reset"]
+sbd = true
+"""
+
+
+@dataclass(frozen=True)
+class Setup:
+    nodes: int = 3
+    fencing: Literal["power", "disk", "watchdog"] = "power"  # the last two are by sbd
+    postgresql: bool = False  # in place of the services of cluster.crm
+
+    def packages(self, suite: str) -> list[str]:
+        agent = ["fence-agents-sbd"] * (suite != "bookworm")  # there the agent is external/sbd
+        return ["postgresql", "resource-agents-paf"] * self.postgresql + ["sbd", *agent] * (self.fencing != "power")
+
+
 class Failure(Exception):
     """The product has not done what it must."""
 
@@ -32,7 +65,7 @@ def run(*argv: str | Path, stdin: str = "", timeout: float = 240, env: dict[str,
     return r.stdout
 
 
-def until(what: str, done: Callable[[], object], limit: float = 180) -> None:
+def until(what: str, done: Callable[[], object], limit: float = 180, every: float = 0.3) -> None:
     end, last = time.monotonic() + limit, ""
     while time.monotonic() < end:
         try:
@@ -40,7 +73,7 @@ def until(what: str, done: Callable[[], object], limit: float = 180) -> None:
                 return
         except Failure as e:
             last = f": {e}"
-        time.sleep(0.3)
+        time.sleep(every)
     raise Failure(f"waited {limit} s for {what}{last}")
 
 
@@ -125,6 +158,16 @@ class Machine:
             self.write(f"/usr/lib/ocf/resource.d/traced/{agent}", (HERE / "agents/traced").read_text(), 0o755)
         self.write("/etc/passwd", (self.lab.root / "etc/passwd").read_text() + "quorate:x:900:900::/var/lib/quorate:/usr/sbin/nologin\n")
         self.write("/etc/group", (self.lab.root / "etc/group").read_text() + "quorate:x:900:\n")
+        if self.lab.setup.fencing == "power":
+            self.write("/etc/systemd/system/sbd.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n")  # the root may have it enabled
+            return
+        disk = self.lab.setup.fencing == "disk"
+        self.write("/usr/sbin/lab-reset", (HERE / "agents/lab-reset").read_text(), 0o755)
+        self.write("/etc/systemd/system/sbd.service.d/lab.conf", SBD_UNIT)
+        self.write("/etc/default/sbd", (self.lab.root / "etc/default/sbd").read_text() + SBD_SETTINGS + "SBD_DEVICE=/dev/slots\n" * disk)
+        self.write("/etc/quorate/quorated.toml", WATCHDOG + 'disk = "/dev/slots"\n' * disk)
+        for unit in ("corosync", "pacemaker"):
+            self.write(f"/etc/systemd/system/{unit}.service.d/sbd.conf", "[Unit]\nRequires=sbd.service\n")
 
     def power_on(self) -> None:
         self.group.mkdir()
@@ -176,8 +219,9 @@ class Machine:
 class Lab:
     """The machines, in the network, mount and PID namespaces of this process, which must be its own."""
 
-    def __init__(self, root: Path, folder: Path, names: list[str]) -> None:
-        self.root, self.folder, self.names, self.shared = root, folder, names, folder / "shared"
+    def __init__(self, root: Path, folder: Path, setup: Setup) -> None:
+        self.root, self.folder, self.setup, self.shared = root, folder, setup, folder / "shared"
+        self.names = list(IDS)[:setup.nodes]
         self.shared.mkdir(parents=True)
         for name in ("trace", "alerts"):
             (self.shared / name).touch()
@@ -191,13 +235,28 @@ class Lab:
         key = root / "etc/ssh/ssh_host_ed25519_key"  # a pair of keys that is at hand
         run("sh", TOP / "docs/dist/install.sh", "install",
             env={**os.environ, "DESTDIR": str(folder / "installed"), "COMPAT_DIR": "/usr/lib/quorate/bin"})
-        self.machines = {name: Machine(self, name) for name in names}
+        if setup.fencing == "disk":
+            self.make_disk()
+        self.machines = {name: Machine(self, name) for name in self.names}
         for m in self.machines.values():
             m.install(key)
         self.power = threading.Lock()
         self.ended = threading.Event()
         self.switch = threading.Thread(target=self.serve_switch)
         self.switch.start()
+
+    def make_disk(self) -> None:
+        """The loop device ends when this process closes it."""
+        run("truncate", "--size=2M", self.folder / "slots.raw")
+        device = run("losetup", "--find", "--show", self.folder / "slots.raw").strip()
+        self.slots = os.open(device, os.O_RDONLY)
+        run("losetup", "--detach", device)
+        (self.folder / "slots").symlink_to(device)
+        run(TOP / "bin/fence_disk", "create", device, f"{WATCHDOG_SECONDS}s")
+
+    def reboot(self, name: str) -> None:
+        (self.shared / f"fence-{name}").touch()
+        until("the reboot", lambda: not (self.shared / f"fence-{name}").exists())
 
     def note(self, line: str) -> None:
         with open(self.shared / "trace", "a") as trace:

@@ -1,9 +1,12 @@
 """PostgreSQL under the agent PAF, with a client that writes during the moves."""
+import contextlib
+from collections.abc import Iterator
+
+import cases
 import judge
 from cluster import Cluster, expect
 from machines import until
 
-PACKAGES = ["postgresql", "resource-agents-paf"]
 ADDRESS, DATA = "10.77.0.101", "/var/lib/postgresql/paf"
 STATEMENTS = """primitive pg ocf:traced:pgsqlms params bindir={bin} pgdata={data} pghost=/tmp op notify timeout=60s \
 op monitor timeout=60s interval=5s role=Promoted op monitor timeout=60s interval=6s role=Unpromoted
@@ -15,7 +18,7 @@ order pgip-down Mandatory: pg-clone:demote pgip:stop symmetrical=false
 """
 PSQL = f"psql -h {ADDRESS} -U postgres -Atq"
 # One connection lasts from the first row to the last, and each row is echoed when it is committed.
-CLIENT = rf"""i=0; while [ ! -e /run/enough ]; do i=$((i + 1)); printf '%s\n' "insert into t values ($i);" "\echo $i"; sleep 0.1; done |
+CLIENT = rf"""i=0; while [ ! -e /run/enough ]; do i=$((i + 1)); printf '%s\n' "insert into t values ($i);" "\echo $i"; sleep 0.2; done |
 {PSQL} -v ON_ERROR_STOP=1 >/run/acknowledged; echo $? >/run/client-ended"""
 
 
@@ -48,25 +51,40 @@ pg_ctl -D . -l first.log -w start; pg_ctl -D . -w stop""")
     c.settle()
 
 
-def writes(c: Cluster) -> None:
-    """No write fails and no row is lost over and back, and over again. The standbys can still be promoted then."""
-    set_up(c)
-    n1, since = c.n["n1"], len(c.events())
-    n1.sh("cat >/run/client; systemd-run --quiet sh /run/client", stdin=CLIENT)
-    for goal, manager in [("run", "Quorate"), ("back", "Pacemaker"), ("run", "Quorate")]:
-        c.must("n2", goal, measure=True)
-        c.managed_by(manager)
+@contextlib.contextmanager
+def writing(c: Cluster) -> Iterator[list[str]]:
+    """A client writes meanwhile. None of its writes may fail, and all nodes must have the rows afterwards, which it yields."""
+    if "pg" not in c.resources:
+        set_up(c)
+    n1 = c.n["n1"]
+    rows: list[str] = []
+    n1.sh(f"{PSQL} -c 'truncate t'; rm -f /run/enough /run/client-ended; cat >/run/client; systemd-run --quiet sh /run/client", stdin=CLIENT)
+    yield rows
     n1.sh("touch /run/enough")
     until("the client to end", lambda: n1.sh("cat /run/client-ended"))
-    rows = n1.sh("cat /run/acknowledged").split()
+    rows += n1.sh("cat /run/acknowledged").split()
     expect(n1.sh("cat /run/client-ended").strip() == "0" and rows, f"the client has failed after {len(rows)} rows")
-    c.judge(since)
     until("the standbys to have all rows", lambda: all(
-        n1.sh(f"psql -h {node} -U postgres -Atc 'select i from t order by i'").split() == rows for node in c.n))
+        n1.sh(f"psql -h {node} -U postgres -Atc 'select i from t order by i'").split() == rows for node in c.n), every=1)
 
+
+def fault(c: Cluster, goal: str, step: str, kind: str, turn: bool) -> None:
+    """The fault hits the command or a standby."""
+    with writing(c):
+        cases.fault(c, goal, step, kind, turn)
+
+
+def failover(c: Cluster) -> None:
+    """After moves over, back and over again, a standby can still be promoted, and has all rows. No case can follow this."""
+    with writing(c) as rows:
+        since = len(c.events())
+        for goal in ("run", "back", "run"):
+            c.must("n2", goal, measure=True)
+            c.managed_by(cases.GOALS[goal])
+        c.judge(since)
     victim = min(judge.Places(c.events()).promoted["pg"])
     with c.lab.power:
         c.n[victim].power_off()
     other = c.n[min(set(c.n) - {victim})]
-    until("another primary", lambda: other.sh(f"PGCONNECT_TIMEOUT=2 {PSQL} -c 'select i from t order by i for update'").split() == rows)
+    until("another primary", lambda: other.sh(f"PGCONNECT_TIMEOUT=2 {PSQL} -c 'select i from t order by i for update'").split() == rows, every=1)
     print(f"     {len(rows)} rows were acknowledged, and all are there after the loss of the primary")

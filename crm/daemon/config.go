@@ -104,7 +104,7 @@ type Config struct {
 }
 
 // keys of the configuration file, for the nearest valid name.
-var configKeys = []string{"user", "read-group", "agent-dirs", "fence-dirs", "init-dir", "tool-dir", "environment", "bind", "api-listen", "secret-helpers", "vault", "consul", "dns", "profile", "require-tested", "secret-refresh", "anomalies", "watchdog", "device", "time", "reset", "disk", "slot", "audit", "keep", "size", "log-level"}
+var configKeys = []string{"user", "read-group", "agent-dirs", "fence-dirs", "init-dir", "tool-dir", "environment", "bind", "api-listen", "secret-helpers", "vault", "consul", "dns", "profile", "require-tested", "secret-refresh", "anomalies", "watchdog", "device", "time", "reset", "disk", "slot", "sbd", "audit", "keep", "size", "log-level"}
 
 // unreadable says what to do about a file that root can read, and the user of the node process cannot.
 func unreadable(name string, err error) error {

@@ -73,6 +73,7 @@ type instance struct {
 
 	changes changeLog
 	unarmed atomic.Pointer[string] // why the watchdog could not be armed; nil = it could
+	feeding sync.Mutex             // is held from a request about the watchdog until the node has been told the answer
 
 	mu       sync.Mutex // guards what follows
 	attempts keyring.Attempts
@@ -147,7 +148,8 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	n, err := node.New(node.Config{
 		Name: d.name, NodeID: ident.NodeID, RaftID: ident.RaftID, Incarnation: incarnation, Boot: bootID(),
 		Storage: rlog, State: state, Replica: replica.Config{Retired: ident.Retired, Doubted: rlog.Doubted()}, Known: known.members, KnownLinks: known.links,
-		Watchdog: cfg.Watchdog.time, SharedDisk: cfg.Watchdog.Disk != "", Resumes: resumes, Backlog: accepted, WatchRunner: true, Restarted: restarted(p),
+		Watchdog: cfg.Watchdog.time, SharedDisk: cfg.Watchdog.Disk != "", WatchdogOfSbd: cfg.Watchdog.Sbd,
+		Resumes: resumes, Backlog: accepted, WatchRunner: true, Restarted: restarted(p),
 	}, 0, began)
 	if err != nil {
 		return nil, err

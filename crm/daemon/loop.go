@@ -280,6 +280,9 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 			until := watchdog.Now() + out.FeedUntil.Sub(l.now())
 			group.Go(func() { l.feed(until) })
 		}
+		if out.Disarm {
+			group.Go(func() { l.feed(0) })
+		}
 		for _, h := range out.Heartbeats {
 			l.net.Heartbeat(h)
 		}

@@ -33,7 +33,6 @@ import (
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/fencing/device"
-	"github.com/quorate/quorate/fencing/watchdog"
 )
 
 // Folders of the two processes below Paths.Var: each belongs to its own user.
@@ -148,7 +147,13 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if cfg.ToolDir, err = provideTools(p, cfg.ToolDir, launcher); err != nil {
 		log.Warn("agents will not find the cluster's tools: promotable clones cannot be promoted", "error", err)
 	}
-	run, err := newRunner(p, cfg, launcher, records, keeper, log)
+	var dog runner.Watchdog // a nil keeper is none
+	if cfg.Watchdog.Sbd && cfg.Watchdog.Disk != "" {
+		dog = newSbdWatchdog(keeper)
+	} else if keeper != nil {
+		dog = keeper
+	}
+	run, err := newRunner(p, cfg, launcher, records, dog, log)
 	if err != nil {
 		return err
 	}
@@ -189,7 +194,9 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	group.Go(func() { watchFiles(ctx, p, newWatch(p, cfg, launcher), auditLog, log.Named("files")) })
 	if keeper != nil {
 		group.Go(func() { keeper.Run(ctx) })
-		if cfg.Watchdog.Disk != "" {
+		if shared, is := dog.(*sbdWatchdog); is {
+			go shared.watch(ctx, &cfg.Watchdog, p, launcher, log.Named("disk")) // not waited for: a disk may hang
+		} else if cfg.Watchdog.Disk != "" {
 			w, err := cfg.Watchdog.watcher(p, keeper, launcher, log.Named("disk"))
 			if err != nil {
 				return err
@@ -349,7 +356,7 @@ func makeFolders(p Paths, cred *subprocess.Credential) error {
 	return nil
 }
 
-func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Queue, keeper *watchdog.Keeper, hc hclog.Logger) (*runner.Runner, error) {
+func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Queue, dog runner.Watchdog, hc hclog.Logger) (*runner.Runner, error) {
 	owner := subprocess.Owner{UID: os.Geteuid()}
 	hostname, err := os.Hostname()
 	if err != nil {
@@ -427,10 +434,6 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	programs, err := subprocess.NewDirectory("/usr/bin", owner, nil)
 	if err != nil {
 		return nil, err
-	}
-	var dog runner.Watchdog // a nil keeper is none
-	if keeper != nil {
-		dog = keeper
 	}
 	return runner.New(runner.Config{Watchdog: dog, Started: started, Fencings: p.fencingsDir(), Host: host, Classes: map[string]agents.Agent{agents.ClassOCF: ocfAgent, agents.ClassFence: fenceAgent,
 		agents.ClassLSB: scripts, agents.ClassAlert: alerts, agents.ClassSystemd: units, agents.ClassService: service.New(units, scripts)},

@@ -32,6 +32,9 @@ type WatchdogConfig struct {
 	Disk string `toml:"disk"`
 	Slot string `toml:"slot"`
 
+	// Sbd says that device and disk are those of sbd, which "crm migrate" hands over. Neither is touched while sbd has them.
+	Sbd bool `toml:"sbd"`
+
 	time time.Duration
 }
 
@@ -40,7 +43,7 @@ const softwareWatchdog = "software"
 
 func (c *WatchdogConfig) validate(name string) error {
 	if c.Device == "" {
-		if c.Time != "" || len(c.Reset) > 0 || c.Disk != "" {
+		if c.Time != "" || len(c.Reset) > 0 || c.Disk != "" || c.Sbd {
 			return fmt.Errorf("%s: watchdog: name a device, such as /dev/watchdog, or %q", name, softwareWatchdog)
 		}
 		return nil
@@ -143,16 +146,24 @@ func (c *WatchdogConfig) watcher(p Paths, keeper *watchdog.Keeper, launcher *sub
 		}}, nil
 }
 
-// feedWatchdog tells the runner until when it may feed, and the node that the watchdog is armed.
+// feedWatchdog tells the runner until when it may feed, and the node that the watchdog is armed. With 0 it disarms.
 func (d *instance) feedWatchdog(until time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), d.config.Watchdog.time)
 	defer cancel()
+	d.feeding.Lock()
+	defer d.feeding.Unlock()
 	switch err := d.client.FeedWatchdog(ctx, until); {
+	case until == 0:
+		if err != nil {
+			d.log.Error("the watchdog stays armed", "error", err)
+		}
+		d.unarmed.Store(nil)
+		d.loop.post(func() { d.loop.n.WatchdogDisarmed(d.loop.now(), time.Now()) })
 	case err != nil:
 		if text := err.Error(); d.unarmed.Swap(&text) == nil { // once: it is tried again and again
 			d.log.Error("the watchdog is not armed: this node does not fence itself", "error", err)
 		}
-	case until != 0:
+	default:
 		d.unarmed.Store(nil)
 		d.loop.post(func() { d.loop.n.WatchdogArmed(d.loop.now(), time.Now()) })
 	}

@@ -62,6 +62,8 @@ type Config struct {
 	Watchdog time.Duration
 	// SharedDisk says that others end this node by a message on a shared disk, and not by waiting.
 	SharedDisk bool
+	// WatchdogOfSbd says that "crm migrate" has taken the watchdog over from sbd, or is about to.
+	WatchdogOfSbd bool
 	// Resumes says that the process before this one ended less than ResumeWithin ago, in this boot, and was Resumable then.
 	Resumes bool
 	// Restarted says that an earlier process of this node has run in this boot.
@@ -117,6 +119,8 @@ type Output struct {
 
 	// FeedUntil is until when the watchdog may be fed; 0 = as before.
 	FeedUntil membership.Instant
+	// Disarm asks that the watchdog is disarmed. The answer goes to WatchdogDisarmed.
+	Disarm bool
 
 	// StateChanged: entries were applied since the last Ready. MembersChanged: members, their addresses or
 	// timings may be others.
@@ -441,7 +445,7 @@ func (n *Node) Ready() Output {
 func (n *Node) HasReady() bool {
 	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Messages)+len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
 		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.PeerNotices)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
-		n.mem.core.HasReady() || n.learnersReady() || n.out.BacklogChanged || n.out.PingRunner
+		n.mem.core.HasReady() || n.learnersReady() || n.out.BacklogChanged || n.out.PingRunner || n.out.Disarm
 }
 
 // retryAfter is the time after which a proposal that was dropped is made again. While leadership is handed over

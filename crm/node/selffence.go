@@ -36,6 +36,7 @@ type selfFence struct {
 	saving  membership.Instant // since when a save is out
 	isSaved bool               // none is
 	stays   bool               // it was logged that the node cannot leave, see mayDisarm
+	handover
 
 	comers map[string]comer // by name
 }
@@ -86,12 +87,15 @@ func (g *selfFence) tick() {
 	if n.gone {
 		return
 	}
+	if g.time() > 0 {
+		g.giveBack()
+	}
 	g.report()
 	if g.time() <= 0 {
 		return
 	}
 	switch {
-	case n.now < g.asked.Add(g.every()):
+	case n.now < g.asked.Add(g.every()), g.idle():
 	case g.contends(), g.lingers():
 		g.asked = n.now
 		g.lease(n.now)
@@ -158,7 +162,7 @@ func (g *selfFence) nextTick() membership.Instant {
 	if !g.isSaved {
 		next = g.saving.Add(g.n.mem.limits.StorageHangs)
 	}
-	if g.time() > 0 && !g.n.gone && (g.n.con.role.Leader != 0 || g.contends() || g.lingers()) {
+	if g.time() > 0 && !g.n.gone && !g.idle() && (g.n.con.role.Leader != 0 || g.contends() || g.lingers()) {
 		next = min(next, max(g.asked.Add(g.every()), g.n.now))
 	}
 	return next
@@ -184,6 +188,9 @@ func (g *selfFence) answered(id replica.RequestID) bool {
 
 // lease lets the watchdog be fed for its time from then on, if the cluster counts on this process.
 func (g *selfFence) lease(from membership.Instant) {
+	if g.idle() {
+		return
+	}
 	slow := !g.isSaved && g.n.now.Sub(g.saving) > g.time()/2
 	if until := from.Add(g.time()); until > max(g.until, g.n.now) && !slow && !g.n.gone && (g.countedOn() || g.lingers()) {
 		g.until, g.n.out.FeedUntil = until, until
@@ -210,6 +217,7 @@ func (g *selfFence) report() {
 	switch {
 	case n.leaving, g.told != 0 && n.now < g.told.Add(time.Second):
 		return
+	case g.armed && g.withdraws():
 	case g.armed:
 		is = command.Guard{Within: 2 * g.time(), Process: uint64(n.cfg.Incarnation), Disk: n.cfg.SharedDisk}
 	case !n.started, n.now < n.mem.began.Add(2*g.time()):
@@ -220,7 +228,7 @@ func (g *selfFence) report() {
 	}
 	g.told = n.now
 	n.con.proposeOwn(n.now, &command.Entry{Kind: command.KindAttributes, Actor: "cluster", Time: wallMS(n.wall),
-		Attributes: []command.Attribute{{Node: n.cfg.Name, Name: command.WatchdogAttribute, Value: is.String(), Delete: !g.armed}}})
+		Attributes: []command.Attribute{{Node: n.cfg.Name, Name: command.WatchdogAttribute, Value: is.String(), Delete: is.Within == 0}}})
 }
 
 // awaits reports whether the leader is to wait for the report of a process before it lets it join: where fencing relies on watchdogs.
@@ -232,7 +240,7 @@ func (g *selfFence) awaits(name string, process uint64, boot string) bool {
 	}
 	_, relied := command.WatchdogTimeout(s.Document)
 	relied = relied || slices.ContainsFunc(n.fences.devices, func(d verify.FenceDevice) bool { return command.NeedsGuard(s, d.Agent.Type) })
-	if !relied || command.GuardOf(s, name).Process == process {
+	if !relied || s.WithholdsWatchdog() || command.GuardOf(s, name).Process == process {
 		return false
 	}
 	if g.comers[name].process != process || n.leader == nil {
@@ -244,7 +252,7 @@ func (g *selfFence) awaits(name string, process uint64, boot string) bool {
 // WatchdogArmed tells that the watchdog of this machine runs, and resets it when it is not fed.
 func (n *Node) WatchdogArmed(now membership.Instant, wall time.Time) {
 	n.at(now, wall)
-	if !n.self.armed {
+	if !n.self.armed && !n.self.disarming {
 		n.self.armed = true
 		n.note(Info, "the watchdog is armed", "time", n.cfg.Watchdog)
 	}

@@ -90,9 +90,10 @@ install_all() {
         done
     done
     for f in "$top"/bin/man/*; do [ -f "$f" ] && put 0644 "bin/man/$(basename "$f")" "$PREFIX/share/man/man8/$(basename "$f")"; done
-    for name in quorated quorate-metrics; do
+    for name in quorated quorate-metrics quorate-migrate; do
         unit=$(mktemp)
-        sed -e "s|/usr/sbin/|$PREFIX/sbin/|g" -e "s|/usr/share/|$PREFIX/share/|g" "$top/docs/dist/$name.service" > "$unit"
+        sed -e "s|/usr/sbin/|$PREFIX/sbin/|g" -e "s|/usr/share/|$PREFIX/share/|g" -e "s|/usr/libexec/|$PREFIX/libexec/|g" \
+            "$top/docs/dist/$name.service" > "$unit"
         install -D -m 0644 "$unit" "$DESTDIR$PREFIX/lib/systemd/system/$name.service"
         rm -f "$unit"
         echo "$PREFIX/lib/systemd/system/$name.service" >> "$list"

@@ -24,3 +24,5 @@ overrides:
     depends: ["quorate-core >= @RPM_VERSION@"]
     provides: ["pacemaker = @PACEMAKER@", "pacemaker-cli = @PACEMAKER@", "corosync = 3.1.7"]
     conflicts: [corosync, crmsh, pacemaker, pacemaker-cli]
+scripts:
+  postinstall: docs/dist/postinstall-tools.sh

@@ -27,7 +27,9 @@ func (m *mover) export(ctx context.Context) (*cib.Document, Findings, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	doc = doc.Clone()
 	doc.Head.ValidateWith = schema
+	fromFenceDisk(&doc.Config, earlierConfiguration())
 	var f Findings
 	for _, p := range problems {
 		if strings.Contains(p.Text, "left out") && p.Where != "cluster" { // links and timings never were in the CIB
@@ -40,6 +42,16 @@ func (m *mover) export(ctx context.Context) (*cib.Document, Findings, error) {
 	}
 	f.resolveStored(doc, func(name string) (string, error) { return m.openSecret(secrets, name) })
 	return doc, f, nil
+}
+
+// earlierConfiguration is the last one with resources that Pacemaker had on this node. It is empty if there is none.
+func earlierConfiguration() *cib.Configuration {
+	for _, name := range []string{cibFile, savedCIB} {
+		if doc, err := readCIB(name); err == nil && len(doc.Config.Resources) > 0 {
+			return &doc.Config
+		}
+	}
+	return &cib.Configuration{}
 }
 
 // openSecret opens a stored secret with the key of this node, as a backup does.
@@ -67,7 +79,7 @@ func (m *mover) inspectBack(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f = append(f, inspectBack(m.world.state, m.members)...)
+	f = append(f, inspectBack(m.world.state, m.members, m.world.Nodes)...)
 	if _, err := simulate(ctx, plainXML(doc)); err != nil {
 		f.add(Blocks, "the configuration", `"crm export xml --for" and Pacemaker's crm_verify say more`, "Pacemaker does not take it: %v", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"sync"
@@ -30,12 +31,15 @@ type Cluster struct {
 	unreached map[string]error
 	// links are the addresses of each node, as the last inspection has found them.
 	links map[string][]api.Link
+	// watchdogs are what sbd becomes on each node by that inspection, or nil. Those in chosen are the administrator's own.
+	watchdogs map[string]*dog
+	chosen    map[string]bool
 }
 
 // Connect reaches the nodes of the cluster that this machine belongs to. With lock it keeps other moves away until Close.
-// It waits for as long as the locks of a coordinator last that was lost.
+// It waits for as long as the locks of a coordinator last that was lost, and a guard then needs.
 func Connect(ctx context.Context, lock bool) (*Cluster, error) {
-	for end := time.Now().Add(coordinatorSilence + 5*time.Second); ; time.Sleep(time.Second) {
+	for end := time.Now().Add(coordinatorSilence + 30*time.Second); ; time.Sleep(time.Second/2 + rand.N(time.Second)) {
 		c, err := connect(ctx, lock)
 		if !errors.Is(err, errBusy) || ctx.Err() != nil || time.Now().After(end) {
 			return c, err
@@ -43,7 +47,8 @@ func Connect(ctx context.Context, lock bool) (*Cluster, error) {
 	}
 }
 
-func connect(ctx context.Context, lock bool) (*Cluster, error) {
+// locate finds the nodes of the cluster, and this machine among them.
+func locate(ctx context.Context) (*Cluster, error) {
 	if os.Geteuid() != 0 {
 		return nil, admin.Failf("denied", "crm migrate is for root, unless it reads the files of a crm_report")
 	}
@@ -64,6 +69,14 @@ func connect(ctx context.Context, lock bool) (*Cluster, error) {
 		return nil, admin.Failf("not-movable", "no node of %s has an address of this machine that others can reach", corosyncFile)
 	}
 	c.self = c.members[at].Name
+	return c, nil
+}
+
+func connect(ctx context.Context, lock bool) (*Cluster, error) {
+	c, err := locate(ctx)
+	if err != nil {
+		return nil, err
+	}
 	if lock {
 		if c.unlock, err = takeLock(); err != nil {
 			return nil, admin.Failf("not-movable", "%w", err)
@@ -160,16 +173,16 @@ func (c *Cluster) survey(ctx context.Context, original *cib.Document) (f Finding
 	doc, _ := cib.Import(original)
 	var used []agents.Ref
 	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		if ref := (agents.Ref{Class: r.Class, Provider: r.Provider, Type: r.Type}); r.Type != "" && !slices.Contains(used, ref) {
+		if ref := (agents.Ref{Class: r.Class, Provider: r.Provider, Type: r.Type}); r.Type != "" && sbdDiskParameter[r.Type] == "" && !slices.Contains(used, ref) {
 			used = append(used, ref)
 		}
 	})
 	replies, errs := each(c.names(), func(name string) (*reply, error) {
 		m := c.members[slices.Index(c.names(), name)]
 		return c.call(ctx, name, &request{Op: steps.Inspect, Survey: &surveyRequest{Node: name, Links: m.Links, IPVersion: c.conf.IPVersion,
-			Datagram: datagramPort(c.conf), Agents: used, Secrets: hiddenFiles(doc)}})
+			Datagram: datagramPort(c.conf), Agents: used, Secrets: hiddenFiles(doc), Nodes: c.names()}})
 	})
-	c.links = map[string][]api.Link{}
+	c.links, c.watchdogs, c.chosen = map[string][]api.Link{}, map[string]*dog{}, map[string]bool{}
 	var versions []string
 	for i, name := range c.names() {
 		if errs[i] != nil {
@@ -179,8 +192,10 @@ func (c *Cluster) survey(ctx context.Context, original *cib.Document) (f Finding
 		}
 		f = append(f, replies[i].Survey.Findings...)
 		c.links[name] = replies[i].Survey.Links
+		c.watchdogs[name], c.chosen[name] = replies[i].Survey.Watchdog, replies[i].Survey.Chosen
 		versions = append(versions, replies[i].Survey.Version)
 	}
+	f.watchdogs(c.conf, doc, c.watchdogs)
 	slices.Sort(versions)
 	if versions = slices.Compact(versions); len(versions) > 1 {
 		f.add(Blocks, "Pacemaker", "finish its upgrade first", "the nodes have the versions %s", some(versions))
@@ -237,6 +252,7 @@ func (w *world) observeQuorate(ctx context.Context) {
 	for i := range w.Nodes {
 		m := st.Member(w.Nodes[i].Name)
 		w.Nodes[i].Online = m != nil && m.Online
+		w.Nodes[i].Guarded = command.GuardOf(st, w.Nodes[i].Name).Within > 0
 	}
 }
 

@@ -4,6 +4,7 @@
 // coordinator (move.go) is the crm that the administrator has started on a node. It works on Quorate through the API
 // and on Pacemaker through Pacemaker's own tools, and has a crm on each other node, reached by ssh, for what has to be
 // done there (host.go). Each of these holds a lock while the coordinator lives, so that two moves never overlap.
+// When the locks end during a handover, a guard on each node (guard.go) becomes the coordinator that ends it.
 package migrate
 
 import (

@@ -23,7 +23,7 @@ import (
 const (
 	stateDir = "/var/lib/quorate"
 	runDir   = "/run/quorate"
-	// savedCIB is the configuration as Pacemaker last had it. Nothing reads it; it is there for people.
+	// savedCIB is the configuration as Pacemaker last had it. The way back takes the agents of sbd from it.
 	savedCIB = stateDir + "/pacemaker-cib.xml"
 )
 
@@ -31,22 +31,27 @@ const (
 const (
 	pacemakerUnit = "pacemaker.service"
 	corosyncUnit  = "corosync.service"
+	sbdUnit       = "sbd.service"
 	quorateUnit   = "quorated.service"
+	// wantsDir has the links of the units that start at boot.
+	wantsDir = "/etc/systemd/system/multi-user.target.wants"
 )
 
 // Operations on a node, beside those that are named as their steps.
 const (
-	opObserve steps.Kind = "observe"
-	opHistory steps.Kind = "history"
-	opJoin    steps.Kind = "join"
+	opObserve  steps.Kind = "observe"
+	opHistory  steps.Kind = "history"
+	opJoin     steps.Kind = "join"
+	opSettings steps.Kind = "settings"
 )
 
 // request is one operation on a node. Nothing else can be done there through a move.
 type request struct {
-	Op     steps.Kind
-	Survey *surveyRequest   `json:",omitempty"`
-	Join   *api.JoinRequest `json:",omitempty"`
-	CIB    []byte           `json:",omitempty"`
+	Op       steps.Kind
+	Survey   *surveyRequest   `json:",omitempty"`
+	Join     *api.JoinRequest `json:",omitempty"`
+	CIB      []byte           `json:",omitempty"`
+	Watchdog *dog             `json:",omitempty"`
 }
 
 // reply is the result of a request.
@@ -79,6 +84,14 @@ func perform(ctx context.Context, r *request) *reply {
 		}
 	case steps.StartQuorate:
 		err = startQuorate(ctx)
+	case opSettings:
+		err = setWatchdog(ctx, r.Watchdog)
+	case steps.Guard:
+		if err = divertTools(ctx); err == nil {
+			err = startGuard(ctx)
+		}
+	case steps.ReturnTools:
+		err = switchTools(false)
 	case opJoin:
 		if r.Join != nil {
 			err = quorate().Join(ctx, *r.Join)
@@ -86,11 +99,13 @@ func perform(ctx context.Context, r *request) *reply {
 	case steps.Detach:
 		err = detach(ctx)
 	case steps.StopCorosync:
-		err = errors.Join(systemctl(ctx, "stop", corosyncUnit), systemctl(ctx, "daemon-reload"))
+		err = stopCorosync(ctx)
 	case steps.Prepare:
 		err = prepare(ctx, r.CIB)
 	case steps.StartPacemaker:
-		err = startPacemaker(ctx)
+		if err = switchTools(false); err == nil {
+			err = startPacemaker(ctx)
+		}
 	case steps.Remove:
 		err = removeQuorate(ctx)
 	default:
@@ -148,12 +163,15 @@ func isMember() bool {
 }
 
 func observeHost(ctx context.Context) (*observation, error) {
-	units, err := showUnits(ctx, "ActiveState", pacemakerUnit, corosyncUnit)
+	units, err := showUnits(ctx, "ActiveState", pacemakerUnit, corosyncUnit, sbdUnit)
 	if err != nil {
 		return nil, err
 	}
-	o := &observation{Node: steps.Node{Reached: true, Pacemaker: units[0].running(), Corosync: units[1].running(),
-		Masked: masked(pacemakerUnit) && masked(corosyncUnit), Member: isMember()}}
+	o := &observation{Node: steps.Node{Reached: true, Pacemaker: units[0].running(), Corosync: units[1].running() || units[2].running(),
+		Masked: masked(pacemakerUnit) && masked(corosyncUnit), Tools: toolsAreOwn(), Member: isMember(),
+		SbdActive: units[2].running(), Armed: holdsWatchdog()}}
+	own, _, _ := readWatchdog(settingsFile) // a file that cannot be read blocks the move
+	o.Sbd = own.Sbd
 	if doc, err := readCIB(cibFile); err == nil {
 		o.Disk = versionOf(doc)
 	}
@@ -184,7 +202,32 @@ func startQuorate(ctx context.Context) error {
 	if err := systemctl(ctx, "enable", "--now", quorateUnit); err != nil {
 		return err
 	}
-	return syncDir("/etc/systemd/system/multi-user.target.wants")
+	return syncDir(wantsDir)
+}
+
+// setWatchdog gives a daemon that is in no cluster yet the watchdog of sbd, or none.
+func setWatchdog(ctx context.Context, d *dog) error {
+	changed, err := writeWatchdog(settingsFile, d)
+	if err != nil || !changed {
+		return err
+	}
+	return systemctl(ctx, "stop", quorateUnit)
+}
+
+// stopCorosync returns when sbd has ended, too, which cannot be stopped by itself.
+func stopCorosync(ctx context.Context) error {
+	if err := systemctl(ctx, "stop", corosyncUnit); err != nil {
+		return err
+	}
+	for ; ; time.Sleep(pollTime) {
+		units, err := showUnits(ctx, "ActiveState", sbdUnit)
+		if err != nil {
+			return err
+		}
+		if !units[0].running() {
+			return systemctl(ctx, "daemon-reload")
+		}
+	}
 }
 
 // detach ends Pacemaker on this node for good, and leaves the services running. corosync stays until all nodes have done
@@ -205,6 +248,9 @@ func detach(ctx context.Context) error {
 		if !inMaintenance(doc) {
 			return errors.New("the Pacemaker there is not in maintenance, and would stop its services with itself: set maintenance-mode=true in it")
 		}
+	}
+	if err := switchTools(true); err != nil {
+		return err
 	}
 	if err := systemctl(ctx, "mask", "--no-reload", pacemakerUnit, corosyncUnit); err != nil {
 		return err
@@ -273,7 +319,10 @@ func removeQuorate(ctx context.Context) error {
 	if err := systemctl(ctx, "stop", quorateUnit); err != nil {
 		return err
 	}
-	if err := errors.Join(returnUnits(), systemctl(ctx, "disable", quorateUnit)); err != nil {
+	if err := errors.Join(returnUnits(), systemctl(ctx, "disable", "--now", quorateUnit, guardUnit), restoreTools(ctx)); err != nil {
+		return err
+	}
+	if _, err := writeWatchdog(settingsFile, nil); err != nil {
 		return err
 	}
 	// The records of what it has started would be wrong by the next move.

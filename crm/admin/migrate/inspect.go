@@ -20,11 +20,8 @@ import (
 	"github.com/quorate/quorate/membership"
 )
 
-// Remedies that several findings share.
-const (
-	stayRemedy = "keep this cluster on Pacemaker"
-	sbdRemedy  = "fence with a power switch and turn sbd off first, or keep this cluster on Pacemaker"
-)
+// stayRemedy is the remedy where there is no other.
+const stayRemedy = "keep this cluster on Pacemaker"
 
 // member is a node of corosync.conf under the name that Pacemaker has for it.
 type member struct {
@@ -66,6 +63,11 @@ func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) 
 		f.problem(Translated, p)
 	}
 	f.dropped(original, doc)
+	f.remotes(doc)
+	f = append(f, toFenceDisk(&doc.Config, "")...)
+	for _, c := range handlerConstraints(doc) {
+		f.add(Blocks, "constraint "+c.ID, "wait until DRBD is in sync, which removes it", "DRBD's handler keeps a node with old data from being promoted")
+	}
 	for _, ref := range cib.SecretReferences(&original.Config) {
 		f.add(Blocks, "a parameter", "change it, or hide it with cibsecret", "Quorate would take the value %.20s... for a reference to a secret", ref)
 	}
@@ -95,8 +97,9 @@ func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) 
 	for _, x := range cib.OpenSecrets(&doc.Config, nil) {
 		f.add(Translated, x.Owner, "", "%s is sealed in the secret store", x.Name)
 	}
+	f.add(Translated, "tools", "", "cibadmin, crm_mon and Pacemaker's other tools in /usr/sbin lead to the manager in charge, also for DRBD's handlers")
 	f.add(Differs, "tools", "put /usr/libexec/quorate first in the PATH of people and scripts",
-		"pcs, crmsh and the tools in /usr/sbin stay Pacemaker's, and reach no cluster after the move")
+		"crm in /usr/sbin stays crmsh, and the tools of corosync reach no cluster after the move")
 	f.add(Kept, "the CIB", "", "%d nodes with their ids, %d resources, %d constraints, %d node attributes and fail counts, %d tickets",
 		len(conf.Nodes), len(doc.Config.Resources), len(doc.Config.Constraints), len(transientAttributes(doc)), len(doc.Status.Tickets))
 	return f
@@ -109,6 +112,17 @@ func (f *Findings) dropped(original, doc *cib.Document) {
 	cib.EachResource(&original.Config, func(r, _ *cib.Resource) {
 		if !kept[r.ID] {
 			f.add(Blocks, r.Kind.String()+" "+r.ID, "replace it first", "Quorate cannot run it, and would leave it out")
+		}
+	})
+}
+
+// remotes finds the nodes that run pacemaker-remoted, which keeps their resources and cannot be handed over.
+func (f *Findings) remotes(doc *cib.Document) {
+	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+		_, guest := cib.Value(r.Meta, "remote-node")
+		if guest || cib.IsConnectionAgent(r.Class, r.Provider, r.Type) || r.Kind == cib.Bundle && len(r.Members) > 0 {
+			f.add(Blocks, r.Kind.String()+" "+r.ID, stayRemedy+", or remove the resource first",
+				"remote nodes, guests and bundles with a primitive cannot be handed over")
 		}
 	})
 }
@@ -186,9 +200,6 @@ func (f *Findings) properties(doc *cib.Document, nodes int) {
 	case cib.IsTrue(cib.EffectiveProperty(doc, maintenanceMode)):
 		f.add(Blocks, where, "end the maintenance first", "the cluster is in maintenance, so it is not known what Pacemaker would do")
 	}
-	if _, relied := command.WatchdogTimeout(doc); relied || cib.IsTrue(cib.EffectiveProperty(doc, "have-watchdog")) {
-		f.add(Blocks, where, sbdRemedy, "the cluster relies on sbd's watchdog, which cannot be handed over")
-	}
 	if nodes == 2 && !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
 		f.add(Differs, where, "configure fencing, or add a witness after the move", "without fencing, neither of two nodes continues when the other is lost")
 	}
@@ -206,8 +217,8 @@ func (f *Findings) resources(c *model.Cluster) {
 		switch where := "primitive " + r.ConfigID; {
 		case !slices.Contains(classes, r.Class):
 			f.add(Blocks, where, "use an agent of another class", "Quorate runs no agents of the class %s", r.Class)
-		case r.FenceDevice && strings.HasSuffix(r.Type, "sbd"), r.FenceDevice && r.Type == "fence_watchdog":
-			f.add(Blocks, where, sbdRemedy, "sbd cannot be handed over")
+		case r.FenceDevice && r.Type == "fence_watchdog":
+			f.add(Blocks, where, "remove it, and run sbd on all nodes", "Quorate relies on the watchdogs of all nodes, or of none")
 		case r.FenceDevice && !strings.HasPrefix(r.Type, "fence_"):
 			f.add(Blocks, where, "use one of fence-agents, such as fence_ipmilan", "Quorate does not run %s, a plugin of cluster-glue", r.Type)
 		case r.FenceDevice && (r.Meta["provides"] == "unfencing" || r.Type == "fence_scsi" || r.Type == "fence_mpath"):

@@ -35,7 +35,9 @@ const DefaultLimit = time.Minute
 
 // Pauses and bounds of a move.
 const (
+	// pollTime is the first pause of a wait. Later ones grow to slowPoll, because each look starts programs on all nodes.
 	pollTime = 100 * time.Millisecond
+	slowPoll = time.Second
 	// stepTime bounds one step. The programs that it runs have shorter bounds of their own.
 	stepTime = 2 * time.Minute
 )
@@ -63,7 +65,7 @@ type mover struct {
 func (c *Cluster) Move(ctx context.Context, o Options) (unmanaged time.Duration, err error) {
 	m, machine := &mover{Cluster: c, Options: o}, steps.New(o.Goal, o.Limit)
 	work, began := context.WithoutCancel(ctx), time.Now()
-	told := ""
+	told, acted := "", began
 	for {
 		m.see(c.observe(work))
 		if ctx.Err() != nil {
@@ -83,7 +85,9 @@ func (c *Cluster) Move(ctx context.Context, o Options) (unmanaged time.Duration,
 		err := m.do(work, s)
 		machine.Finished(time.Since(began), s, err)
 		if err != nil || s.Kind == steps.Wait {
-			time.Sleep(pollTime)
+			time.Sleep(min(max(pollTime, time.Since(acted)/8), slowPoll))
+		} else {
+			acted = time.Now()
 		}
 	}
 }
@@ -120,6 +124,8 @@ var stepTexts = map[steps.Kind]string{
 	steps.Load:           "copying configuration and state to Quorate",
 	steps.Gate:           "checking that Quorate would change nothing",
 	steps.TestFencing:    "asking the fence devices for their status",
+	steps.Guard:          "starting the guard of the handover",
+	steps.ReturnTools:    "switching the tools to Pacemaker",
 	steps.Freeze:         "putting Pacemaker into maintenance",
 	steps.Detach:         "masking and stopping Pacemaker",
 	steps.StopCorosync:   "stopping corosync",
@@ -161,6 +167,8 @@ func (m *mover) do(ctx context.Context, s steps.Step) error {
 		return m.testFencing(ctx)
 	case steps.Freeze, steps.Thaw:
 		return setMaintenance(ctx, s.Kind == steps.Freeze)
+	case steps.Carry:
+		return m.carry(ctx)
 	case steps.InspectBack:
 		return m.inspectBack(ctx)
 	case steps.Prepare:
@@ -201,6 +209,15 @@ func (m *mover) enter(ctx context.Context, s steps.Step) error {
 
 // form makes a cluster of all nodes. It is held before it gets a resource or a fence device.
 func (m *mover) form(ctx context.Context) error {
+	_, errs := each(m.names(), func(name string) (*reply, error) {
+		if m.chosen[name] {
+			return nil, nil
+		}
+		return m.call(ctx, name, &request{Op: opSettings, Watchdog: m.watchdogs[name]})
+	})
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
 	if _, errs := m.on(ctx, m.names(), &request{Op: steps.StartQuorate}); errors.Join(errs...) != nil {
 		return errors.Join(errs...)
 	}
@@ -238,7 +255,7 @@ func (m *mover) load(ctx context.Context) error {
 		return fmt.Errorf("%w: Quorate has still to finish %s on %s", steps.ErrNotYet, st.Pending[0].Key, st.Pending[0].Node)
 	}
 	theirs := m.world.live.doc
-	wanted, err := imported(st.Document, theirs)
+	wanted, err := imported(st.Document, theirs, sharedDisk(m.watchdogs))
 	if err != nil {
 		return err
 	}
@@ -278,7 +295,7 @@ func everyAttribute(st *command.State, theirs *cib.Document) []command.Attribute
 func (m *mover) loadConfiguration(ctx context.Context, st *command.State, wanted *cib.Document) error {
 	if m.source != nil {
 		// To compare passwords with their sealed values is slow, and nobody manages meanwhile.
-		if before, err := imported(st.Document, m.source); err == nil && len(cib.Diff(before, wanted)) == 0 {
+		if before, err := imported(st.Document, m.source, sharedDisk(m.watchdogs)); err == nil && len(cib.Diff(before, wanted)) == 0 {
 			return nil
 		}
 	}
@@ -286,12 +303,27 @@ func (m *mover) loadConfiguration(ctx context.Context, st *command.State, wanted
 	if _, err := editor.AwaitKeys(ctx, cl, st, nil); err != nil {
 		return err
 	}
-	changes := (&editor.Live{Client: cl}).Stored(ctx, &editor.Snapshot{Doc: st.Document, State: st}, cib.Diff(st.Document, wanted))
+	return configure(ctx, (&editor.Live{Client: cl}).Stored(ctx, &editor.Snapshot{Doc: st.Document, State: st}, cib.Diff(st.Document, wanted)))
+}
+
+func configure(ctx context.Context, changes []cib.Change) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	_, err := cl.Propose(ctx, &command.Entry{Kind: command.KindConfig, Config: &command.Config{Changes: changes, Force: true, Message: "crm migrate"}})
+	_, err := quorate().Propose(ctx, &command.Entry{Kind: command.KindConfig, Config: &command.Config{Changes: changes, Force: true, Message: "crm migrate"}})
 	return err
+}
+
+// carry gives Quorate the constraints that DRBD's handler has placed in Pacemaker since the last copy. The tools are
+// switched and Pacemaker has ended, so none can follow.
+func (m *mover) carry(ctx context.Context) error {
+	theirs, err := readCIB(cibFile)
+	if err != nil {
+		m.Note(Finding{Kind: Differs, Subject: "Pacemaker's last CIB", Text: err.Error(), Remedy: "if you use DRBD, check that it is in sync"})
+		return nil // Somebody has to manage.
+	}
+	own := m.world.state.Document
+	return configure(ctx, cib.Diff(own, withHandlerConstraints(own, theirs)))
 }
 
 func (m *mover) gate() error {
@@ -332,7 +364,7 @@ func judge(st *command.State, theirs *cib.Document, leader string, now time.Time
 
 // testFencing refuses a cluster in which Quorate could not fence a node.
 func (m *mover) testFencing(ctx context.Context) error {
-	st := m.world.state
+	st := asArmed(m.world.state, m.watchdogs)
 	if !cib.IsTrue(cib.EffectiveProperty(st.Document, "fencing-enabled")) {
 		return nil
 	}
@@ -346,7 +378,7 @@ func (m *mover) testFencing(ctx context.Context) error {
 		}
 		return a
 	})
-	if slices.ContainsFunc(result.Nodes, func(n fencecheck.Node) bool { return len(n.By)+len(n.Asked) == 0 }) {
+	if slices.ContainsFunc(result.Nodes, func(n fencecheck.Node) bool { return len(n.By)+len(n.Asked) == 0 && n.Watchdog == 0 }) {
 		return fmt.Errorf("%w\n%s", result.Err(), strings.TrimSpace(result.Text()))
 	}
 	if err := result.Err(); err != nil {

@@ -24,7 +24,7 @@ const (
 	corosyncFile = "/etc/corosync/corosync.conf"
 	cibFile      = "/var/lib/pacemaker/cib/cib.xml"
 	inputsDir    = "/var/lib/pacemaker/pengine"
-	// toolsDir has Pacemaker's tools. PATH may lead to Quorate's, which have the same names.
+	// toolsDir has Pacemaker's tools, unless a move has put them aside. PATH may lead to Quorate's, which have the same names.
 	toolsDir = "/usr/sbin"
 )
 
@@ -57,8 +57,6 @@ func run(ctx context.Context, limit time.Duration, input []byte, program string,
 	}
 	return out, fmt.Errorf("%s %s: %w: %.500s", filepath.Base(program), args[0], err, strings.Join(strings.Fields(complaint.String()), " "))
 }
-
-func tool(name string) string { return filepath.Join(toolsDir, name) }
 
 // checkTools refuses a machine on which Pacemaker's tools are missing, or are Quorate's under their names.
 func checkTools() error {

@@ -47,6 +47,7 @@ func InspectReport(ctx context.Context, name string, withHistory bool) (Findings
 		now = time.Unix(seconds, 0)
 	}
 	f := append(inspectFiles(r.conf, r.doc, now), r.findings...)
+	f = append(f, r.inspectSbd()...)
 	if len(r.doc.Status.Nodes) == 0 {
 		f.add(Blocks, "cib.xml", "save it with cibadmin --query", "it has no status")
 	}
@@ -58,6 +59,7 @@ func InspectReport(ctx context.Context, name string, withHistory bool) (Findings
 type report struct {
 	conf     *corosync.Config
 	doc      *cib.Document
+	sbd      sbdSettings
 	findings Findings
 	history  *History
 }
@@ -65,7 +67,7 @@ type report struct {
 func (r *report) take(ctx context.Context, file string, content io.Reader) error {
 	base := path.Base(file)
 	isInput := r.history != nil && inputName.MatchString(base)
-	if base != "corosync.conf" && base != "cib.xml" && !isInput {
+	if base != "corosync.conf" && base != "cib.xml" && base != "sbd" && !isInput {
 		return ctx.Err()
 	}
 	data, err := bounded.ReadAll(content, maxCIB)
@@ -74,6 +76,8 @@ func (r *report) take(ctx context.Context, file string, content io.Reader) error
 	case isInput:
 		r.history.skip(file, r.history.compare(ctx, file, data, simulate))
 	case len(bytes.TrimSpace(data)) == 0: // of a node on which the cluster did not run
+	case base == "sbd":
+		r.sbd = parseSbd(string(data))
 	case base == "corosync.conf":
 		r.conf, err = corosync.Parse(data)
 	default:
@@ -83,6 +87,28 @@ func (r *report) take(ctx context.Context, file string, content io.Reader) error
 		return &fs.PathError{Op: "read", Path: file, Err: err}
 	}
 	return nil
+}
+
+// inspectSbd judges the settings of sbd, if Pacemaker has found it running.
+func (r *report) inspectSbd() (f Findings) {
+	doc, _ := cib.Import(r.doc)
+	if !cib.IsTrue(cib.EffectiveProperty(doc, "have-watchdog")) {
+		return nil
+	}
+	if r.sbd == nil {
+		f.add(Differs, "the report", "put /etc/default/sbd or /etc/sysconfig/sbd into its folder", "the settings of sbd were not inspected")
+		return f
+	}
+	d := f.translateSbd("sbd", r.sbd, "")
+	if d.Disk != "" {
+		d.Time = "the timeout of the disk's header"
+	}
+	dogs := map[string]*dog{}
+	for _, m := range membersOf(r.conf, doc) {
+		dogs[m.Name] = d
+	}
+	f.watchdogs(r.conf, doc, dogs)
+	return f
 }
 
 // takeCIB keeps the newest CIB.

@@ -180,6 +180,10 @@ type otherNode struct {
 	end func()
 }
 
+func sshArguments(name, command string) []string {
+	return []string{"-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "--", name, command}
+}
+
 // dial starts this very program on another node.
 func dial(name string, lock bool) (node, error) {
 	self, err := os.Executable()
@@ -191,7 +195,7 @@ func dial(name string, lock bool) (node, error) {
 		command += " --lock"
 	}
 	var complaint bytes.Buffer
-	ssh := exec.Command("ssh", "-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "--", name, command)
+	ssh := exec.Command("ssh", sshArguments(name, command)...)
 	ssh.Stderr, ssh.WaitDelay = &complaint, time.Second
 	ssh.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for the coordinator, which still needs the nodes
 	in, err := ssh.StdinPipe()

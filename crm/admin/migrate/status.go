@@ -67,7 +67,7 @@ func statusOf(w *world, self string) *Status {
 	case quorum:
 		s.Manager, s.Next = ByPacemaker, "crm migrate run hands over; crm migrate back removes Quorate"
 	case w.Phase.Unmanaged():
-		s.Manager, s.Next = ByNobody, "crm migrate run, or crm migrate back, now: no failure is recovered meanwhile"
+		s.Manager, s.Next = ByNobody, "nothing: the nodes put a manager in charge by themselves; if this lasts, crm migrate run or crm migrate back"
 	case w.Pacemaker != nil && w.Pacemaker.Maintenance && !s.Phase.Unmanaged() && s.Phase != command.PhaseManaging:
 		s.Manager, s.Next = ByNobody, "end the maintenance of Pacemaker, which is not that of a move"
 	default:

@@ -31,6 +31,8 @@ type surveyRequest struct {
 	Datagram  int
 	Agents    []agents.Ref
 	Secrets   []string
+	// Nodes are all nodes of the cluster.
+	Nodes []string
 }
 
 // survey is what a node has found on itself.
@@ -39,6 +41,9 @@ type survey struct {
 	Version  string
 	Links    []api.Link
 	Findings Findings
+	// Watchdog is what its sbd becomes, or nil. Chosen says that the administrator has written it.
+	Watchdog *dog
+	Chosen   bool
 }
 
 // surveyor looks at this machine, and changes nothing.
@@ -62,9 +67,10 @@ func surveyHost(ctx context.Context, r *surveyRequest) *survey {
 	if _, err := user.Lookup("quorate"); err != nil {
 		s.block("install quorate-core", "there is no user quorate")
 	}
-	s.units(ctx)
-	s.clients(ctx)
-	s.settings()
+	sbd := s.units(ctx)
+	s.clients(ctx, sbd)
+	s.sbd(ctx, sbd)
+	s.logins(ctx, r.Nodes)
 	s.links(ctx, r)
 	for _, ref := range r.Agents {
 		s.agent(ref)
@@ -86,12 +92,13 @@ func rootOnly(info fs.FileInfo, forbidden fs.FileMode) bool {
 }
 
 // units checks that nothing else stops with Pacemaker and corosync, and that they can be kept from starting.
-func (s *surveyor) units(ctx context.Context) {
+// It reports whether sbd runs.
+func (s *surveyor) units(ctx context.Context) (sbd bool) {
 	const dependents = "RequiredBy,RequisiteOf,BoundBy,ConsistsOf"
-	units, err := showUnits(ctx, "LoadState,ActiveState,UnitFileState,KillMode,"+dependents, pacemakerUnit, corosyncUnit, quorateUnit)
+	units, err := showUnits(ctx, "LoadState,ActiveState,UnitFileState,KillMode,"+dependents, pacemakerUnit, corosyncUnit, quorateUnit, sbdUnit)
 	if err != nil {
 		s.block("", "a move needs systemd: %v", err)
-		return
+		return false
 	}
 	if units[2]["LoadState"] != "loaded" {
 		s.block("install quorate-core", "%s is %s", quorateUnit, units[2]["LoadState"])
@@ -113,7 +120,7 @@ func (s *surveyor) units(ctx context.Context) {
 		for property := range strings.SplitSeq(dependents, ",") {
 			names = append(names, strings.Fields(u[property])...)
 		}
-		if names = slices.DeleteFunc(names, func(name string) bool { return name == pacemakerUnit }); len(names) == 0 {
+		if names = slices.DeleteFunc(names, func(name string) bool { return name == pacemakerUnit || name == sbdUnit }); len(names) == 0 {
 			continue
 		}
 		others, err := showUnits(ctx, "ActiveState", names...)
@@ -126,14 +133,18 @@ func (s *surveyor) units(ctx context.Context) {
 			}
 		}
 	}
+	return units[3].running()
 }
 
-// pacemakerGroups are the process groups of corosync in which Pacemaker's daemons meet.
-var pacemakerGroups = []string{"pacemakerd", "crmd", "cib", "attrd", "stonith-ng"}
+// pacemakerGroups are the process groups of corosync in which Pacemaker's daemons and sbd meet.
+var pacemakerGroups = []string{"pacemakerd", "crmd", "cib", "attrd", "stonith-ng", "sbd:cluster"}
 
 // clients finds other programs that need corosync or Pacemaker.
-func (s *surveyor) clients(ctx context.Context) {
-	remedies := map[string]string{"sbd": sbdRemedy, "dlm_controld": stayRemedy, "boothd": stayRemedy}
+func (s *surveyor) clients(ctx context.Context, sbd bool) {
+	remedies := map[string]string{"dlm_controld": stayRemedy, "boothd": stayRemedy}
+	if !sbd {
+		remedies["sbd"] = "let it run as " + sbdUnit
+	}
 	processes, _ := filepath.Glob("/proc/[0-9]*/comm") // the pattern is well formed
 	for _, file := range processes {
 		text, _ := os.ReadFile(file) // the process may have ended
@@ -153,24 +164,21 @@ func (s *surveyor) clients(ctx context.Context) {
 	}
 }
 
-var (
-	watchdogSetting = regexp.MustCompile(`(?m)^[^#\n]*\bdevice"?\s*=`)
-	fencePeer       = regexp.MustCompile(`(?m)^[^#\n]*crm-fence-peer`)
-	fixedTool       = regexp.MustCompile(`(?m)^[^#\n]*?(/usr/sbin/(?:crm_[a-z]+|crmadmin|cibadmin|attrd_updater|stonith_admin|corosync-[a-z]+))\b`)
-)
+var fixedTool = regexp.MustCompile(`(?m)^[^#\n]*?(/usr/sbin/corosync-[a-z]+)\b`)
 
 // maxScript bounds a file that is searched for a text. Larger agents are no scripts.
 const maxScript = 4 << 20
 
-func (s *surveyor) settings() {
-	const own = "/etc/quorate/quorated.toml"
-	if text, _ := bounded.ReadFile(own, maxScript); watchdogSetting.Match(text) { // there need be none
-		s.block("configure the watchdog after the move", "%s has a watchdog, which could reset the node while Pacemaker manages it", own)
-	}
-	files, _ := filepath.Glob("/etc/drbd.d/*") // the pattern is well formed
-	for _, name := range append(files, "/etc/drbd.conf") {
-		if text, _ := bounded.ReadFile(name, maxScript); fencePeer.Match(text) {
-			s.block(stayRemedy, "%s has the handler crm-fence-peer, which would go on calling Pacemaker's tools", name)
+// logins checks that the guard of this node would reach the others. It has no agent of ssh.
+func (s *surveyor) logins(ctx context.Context, nodes []string) {
+	others := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return name == s.node })
+	_, errs := each(others, func(name string) ([]byte, error) {
+		return run(ctx, connectTime, nil, "ssh", sshArguments(name, "true")...)
+	})
+	for i, err := range errs {
+		if err != nil {
+			s.block("give root a key without a passphrase, and ssh-copy-id "+others[i],
+				"root cannot log in from there to %s, so it could not end a handover that was cut short: %v", others[i], err)
 		}
 	}
 }
@@ -197,7 +205,7 @@ func (s *surveyor) agent(ref agents.Ref) {
 	}
 	text, _ := bounded.ReadFile(name, maxScript) // the probes show an agent that cannot be read
 	if found := fixedTool.FindSubmatch(text); found != nil {
-		s.block("have it take the tool from $HA_SBIN_DIR", "%s calls %s, which stays Pacemaker's", name, found[1])
+		s.block("have it take the tool from $HA_SBIN_DIR", "%s calls %s, which stays corosync's", name, found[1])
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/admin/migrate/corosync"
+	"github.com/quorate/quorate/crm/admin/migrate/steps"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
@@ -44,10 +45,12 @@ func firstDocument(conf *corosync.Config, members []member) *cib.Document {
 }
 
 // imported is Quorate's present document with Pacemaker's configuration. The maintenance of a handover does not go along.
-func imported(now, theirs *cib.Document) (*cib.Document, error) {
+// disk is that of sbd, if there is one.
+func imported(now, theirs *cib.Document, disk string) (*cib.Document, error) {
 	doc, _ := cib.Import(theirs)
 	doc = cib.WithoutPositions(doc)
 	cib.DeleteValue(doc.Config.Properties, maintenanceMode)
+	toFenceDisk(&doc.Config, disk)
 	nodes := slices.Clone(now.Config.Nodes)
 	for i := range nodes {
 		own, n := nodes[i], doc.Config.Node(nodes[i].Name)
@@ -60,6 +63,24 @@ func imported(now, theirs *cib.Document) (*cib.Document, error) {
 	doc.Config.Nodes, doc.Config.Cluster = nodes, now.Config.Cluster
 	doc.Head, doc.Status = now.Head, now.Status
 	return doc, nil
+}
+
+// handlerConstraints lists the constraints by which DRBD's handler keeps nodes with old data from being promoted.
+func handlerConstraints(doc *cib.Document) []cib.Constraint {
+	return slices.DeleteFunc(slices.Clone(doc.Config.Constraints), func(c cib.Constraint) bool { return !strings.HasPrefix(c.ID, "drbd-fence-by-handler") })
+}
+
+// withHandlerConstraints returns a document that also has those constraints of another, for the resources that it knows.
+func withHandlerConstraints(own, theirs *cib.Document) *cib.Document {
+	doc, ids := own.Clone(), map[string]bool{}
+	cib.EachID(&doc.Config, func(id, _ string, _ cib.Pos) { ids[id] = true })
+	theirs, _ = cib.Import(theirs)
+	for _, c := range handlerConstraints(cib.WithoutPositions(theirs)) {
+		if !ids[c.ID] && ids[c.Resource] {
+			doc.Config.Constraints = append(doc.Config.Constraints, c)
+		}
+	}
+	return doc
 }
 
 // managersAttributes are those that a manager keeps for itself, beside all that begin with #.
@@ -177,8 +198,15 @@ func (f *Findings) resolveStored(doc *cib.Document, open func(name string) (stri
 	}
 }
 
+// needsSbd reports whether Pacemaker would take a node for reset by its sbd.
+func needsSbd(st *command.State) bool {
+	_, relied := command.WatchdogTimeout(st.Document)
+	cib.EachResource(&st.Document.Config, func(r, _ *cib.Resource) { relied = relied || command.ByDisk(r.Type) })
+	return relied
+}
+
 // inspectBack says what of Quorate's state Pacemaker cannot take.
-func inspectBack(st *command.State, members []member) (f Findings) {
+func inspectBack(st *command.State, members []member, nodes []steps.Node) (f Findings) {
 	for _, m := range members {
 		if own := st.Member(m.Name); own == nil || uint32(own.NodeID) != m.ID {
 			f.add(Blocks, confLine(m.Line), "make corosync.conf on all nodes list the present nodes, with the ids of crm node list",
@@ -187,15 +215,18 @@ func inspectBack(st *command.State, members []member) (f Findings) {
 	}
 	for i := range st.Members {
 		m := &st.Members[i]
-		_, armed := command.Watchdog(st, m.Name)
+		armed := command.GuardOf(st, m.Name).Within > 0
+		sbd := slices.ContainsFunc(nodes, func(n steps.Node) bool { return n.Name == m.Name && n.Sbd })
 		switch where := "node " + m.Name; {
 		case m.Removed:
 		case !slices.ContainsFunc(members, func(x member) bool { return x.Name == m.Name }):
 			f.add(Blocks, where, "crm cluster remove "+m.Name, "it is not in corosync.conf")
 		case !m.Online:
 			f.add(Blocks, where, "start it", "it is not online")
-		case armed:
-			f.add(Blocks, where, "take [watchdog] out of quorated.toml", "its watchdog is armed, and cannot be handed over")
+		case armed && !sbd:
+			f.add(Blocks, where, "take [watchdog] out of quorated.toml, or set sbd up and add sbd = true there", "its watchdog is armed, and no sbd is to take it over")
+		case !sbd && needsSbd(st):
+			f.add(Blocks, where, "set sbd up, and write [watchdog] with sbd = true", "the cluster's fencing relies on watchdogs, and no sbd is to run there")
 		}
 	}
 	if cib.IsTrue(cib.EffectiveProperty(st.Document, maintenanceMode)) {

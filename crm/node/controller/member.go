@@ -327,7 +327,7 @@ func (m *Member) Fence(target string, wall time.Time) (*Question, error) {
 	if m.state == nil || m.state.Member(target) == nil {
 		return nil, fmt.Errorf("%s is no member", target)
 	}
-	if m.state.Held() {
+	if m.state.WithholdsSurvival() {
 		return nil, command.ErrHeld
 	}
 	s := m.withOutbox()

@@ -12,7 +12,8 @@ import (
 //
 // The phases form a ring: rehearsing, freezing, detaching, managing, holding, thawing, and rehearsing again. A handover
 // that has not passed its gate is called off by a shortcut, from freezing to thawing or from holding to detaching.
-// Detaching leads to thawing if an administrator has put Pacemaker back in charge meanwhile.
+// Detaching leads to thawing if an administrator has put Pacemaker back in charge meanwhile. A cluster with sbd goes
+// from detaching to managing through arming, and from there to holding if a watchdog cannot be armed.
 type Phase string
 
 // Phases of a takeover. In all but PhaseManaging the cluster is held; see State.Held.
@@ -20,6 +21,7 @@ const (
 	PhaseRehearsing Phase = "rehearsing" // Pacemaker manages.
 	PhaseFreezing   Phase = "freezing"   // Pacemaker is put into maintenance, and its state is copied.
 	PhaseDetaching  Phase = "detaching"  // Quorate is to manage next. Pacemaker is stopped first.
+	PhaseArming     Phase = "arming"     // sbd has ended, and Quorate arms the watchdogs.
 	PhaseManaging   Phase = "managing"   // Quorate manages.
 	PhaseHolding    Phase = "holding"    // The state is copied to a Pacemaker that is in maintenance.
 	PhaseThawing    Phase = "thawing"    // Pacemaker is to manage next. Its maintenance is ended.
@@ -35,7 +37,9 @@ func (p Phase) Leads(next Phase) bool {
 	case PhaseFreezing, PhaseHolding:
 		return next == PhaseDetaching || next == PhaseThawing
 	case PhaseDetaching:
-		return next == PhaseManaging || next == PhaseThawing
+		return next == PhaseArming || next == PhaseManaging || next == PhaseThawing
+	case PhaseArming:
+		return next == PhaseManaging || next == PhaseHolding
 	case PhaseManaging:
 		return next == PhaseHolding
 	}
@@ -77,13 +81,23 @@ func (s *State) Phase() Phase {
 }
 
 // Held reports whether the resources belong to another cluster manager, or are on their way to or from it. A held
-// cluster probes and takes attributes. It runs no other operation, no fencing and no alert. This is not the property
-// maintenance-mode, which is the administrator's, although decisions see it as that.
+// cluster probes and takes attributes. It runs no other operation, no alert, and no fencing but that of
+// WithholdsSurvival. This is not the property maintenance-mode, which is the administrator's, although decisions see
+// it as that.
 func (s *State) Held() bool { return s.Takeover != nil && s.Takeover.Phase != PhaseManaging }
 
 // Withholds reports whether the hold forbids an operation.
 func (s *State) Withholds(task string, intervalMS int64) bool {
 	return s.Held() && task != "cancel" && (task != "monitor" || intervalMS != 0)
+}
+
+// WithholdsWatchdog reports whether the watchdogs must be left to sbd.
+func (s *State) WithholdsWatchdog() bool { return s.Held() && s.Takeover.Phase != PhaseArming }
+
+// WithholdsSurvival reports whether the hold forbids one of two voters to fence the other, which it needs to do for a
+// quorum. It may where Pacemaker is in maintenance and only an entry of the log can put a manager in charge.
+func (s *State) WithholdsSurvival() bool {
+	return s.Phase() == PhaseRehearsing || s.Phase() == PhaseThawing
 }
 
 // ErrHeld refuses what a held cluster does not do.

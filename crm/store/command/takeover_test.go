@@ -18,12 +18,15 @@ func (c *cluster) step(step TakeoverStep, timeMS int64) *Entry {
 func TestTakeover_HeldInAllPhasesButOne(t *testing.T) {
 	t.Parallel()
 	c := found(t, "alpha", "beta")
-	ring := []Phase{PhaseRehearsing, PhaseFreezing, PhaseDetaching, PhaseManaging, PhaseHolding, PhaseThawing, PhaseRehearsing}
+	ring := []Phase{PhaseRehearsing, PhaseFreezing, PhaseDetaching, PhaseArming, PhaseManaging, PhaseHolding, PhaseThawing, PhaseRehearsing}
 	for i, phase := range ring {
 		c.must(c.step(TakeoverStep{Phase: phase}, int64(i)*1000))
 		held := phase != PhaseManaging
 		if got := cib.IsTrue(cib.EffectiveProperty(PolicyDocument(c.s, "alpha"), "maintenance-mode")); got != held {
 			t.Errorf("%s: decisions see maintenance-mode=%v", phase, got)
+		}
+		if got := c.s.WithholdsWatchdog(); got != (held && phase != PhaseArming) {
+			t.Errorf("%s: WithholdsWatchdog() = %v", phase, got)
 		}
 		for _, task := range []string{"start", "stop", "promote", "demote", "stonith", "notify", "monitor"} {
 			trial, p := *c, start(1, "alpha")

@@ -28,6 +28,8 @@ func migrateLevel() *level {
 			help: "say who manages, how both stacks are on each node, and what to type next"},
 		{name: "node", old: true, args: "[--lock]", example: "crm migrate node", run: (*Shell).cmdMigrateNode,
 			help: "what the other commands start on a node by ssh"},
+		{name: "guard", old: true, example: "crm migrate guard", run: (*Shell).cmdMigrateGuard,
+			help: "what quorate-migrate.service runs: end a handover whose command has gone"},
 	}}
 }
 
@@ -251,6 +253,15 @@ func (s *Shell) cmdMigrateNode(c *call) error {
 	// What was begun is finished, whatever becomes of the connection.
 	defer survive(syscall.SIGHUP, syscall.SIGPIPE)()
 	return migrate.Serve(c.ctx, s.cfg.In, s.out, has["--lock"])
+}
+
+func (s *Shell) cmdMigrateGuard(c *call) error {
+	if err := c.want(0, 0); err != nil {
+		return err
+	}
+	defer survive(syscall.SIGPIPE)()
+	return migrate.Guard(c.ctx, migrate.Options{Limit: migrate.DefaultLimit,
+		Progress: func(text string) { s.printf("%s\n", text) }, Note: func(f migrate.Finding) { s.warn("%s", f) }})
 }
 
 // survive lets signals have no effect on this process until end is called. Unlike ignored ones, they still end its children.

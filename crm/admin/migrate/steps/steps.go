@@ -10,7 +10,7 @@
 // exclude each other, so a node that is lost afterwards need not be waited for.
 //
 // A machine that finds a handover which another one has begun does not trust its checks. It first puts the nearest
-// manager in charge, and then begins again.
+// manager in charge, and then begins again. A guard on each node does the first half when the coordinator has gone.
 package steps
 
 import (
@@ -31,6 +31,7 @@ const (
 	Rehearse Goal = iota // Quorate runs beside Pacemaker, and would change nothing.
 	Run                  // Quorate manages.
 	Back                 // Pacemaker manages, and Quorate is gone.
+	Settle               // Either manages. It is the goal of a guard, which begins no handover.
 )
 
 // Kind says what a Step does.
@@ -44,14 +45,17 @@ const (
 	Load           Kind = "load"            // Copy configuration and state to Quorate, and have it probe.
 	Gate           Kind = "gate"            // Check that Quorate would change nothing.
 	TestFencing    Kind = "test-fencing"    // Check that Quorate can fence each node.
+	Guard          Kind = "guard"           // Start the guards on the nodes, and make the tools ready to be switched.
 	Freeze         Kind = "freeze"          // Put Pacemaker into maintenance.
-	Detach         Kind = "detach"          // Mask and stop Pacemaker on the nodes.
-	StopCorosync   Kind = "stop-corosync"   // Stop corosync on the nodes.
+	Detach         Kind = "detach"          // Switch the tools to Quorate, and mask and stop Pacemaker on the nodes.
+	Carry          Kind = "carry"           // Copy to Quorate what DRBD's handler has told Pacemaker at the last moment.
+	StopCorosync   Kind = "stop-corosync"   // Stop corosync, and sbd with it, on the nodes.
 	InspectBack    Kind = "inspect-back"    // Look for what blocks the way back.
 	Prepare        Kind = "prepare"         // Start Pacemaker on the nodes, in maintenance and without resources.
+	ReturnTools    Kind = "return-tools"    // Switch the tools to Pacemaker on the nodes.
 	LoadBack       Kind = "load-back"       // Copy configuration and state to Pacemaker, which then probes.
 	GateBack       Kind = "gate-back"       // Check that Pacemaker would change nothing.
-	StartPacemaker Kind = "start-pacemaker" // Unmask and start Pacemaker on the nodes.
+	StartPacemaker Kind = "start-pacemaker" // Switch the tools to Pacemaker, and unmask and start it on the nodes.
 	Thaw           Kind = "thaw"            // End Pacemaker's maintenance.
 	Remove         Kind = "remove"          // Stop Quorate on the nodes, and put its state aside.
 	Enter          Kind = "enter"           // Commit the next phase.
@@ -70,13 +74,19 @@ type Step struct {
 	Err error
 }
 
-// Node is what is known of one node. Of a node that was not reached, only Online and Joined are known.
+// Node is what is known of one node. Of a node that was not reached, only Online, Guarded and Joined are known.
 type Node struct {
 	Name    string
 	Reached bool
 
-	// Pacemaker and Corosync say that these units are not stopped. Masked says that neither can start.
+	// Pacemaker and Corosync say that these units are not stopped; sbd counts as part of corosync. Masked says that neither can start.
 	Pacemaker, Corosync, Masked bool
+	// Tools says that the tools in /usr/sbin are Quorate's.
+	Tools bool
+	// Sbd says that the node has a watchdog to hand over, and SbdActive that sbd runs.
+	Sbd, SbdActive bool
+	// Armed says that Quorate has that watchdog, and Guarded that its cluster knows so.
+	Armed, Guarded bool
 	// Joined says that the node is online in Pacemaker, and Saved that it has Pacemaker's present configuration on disk.
 	Joined, Saved bool
 
@@ -122,6 +132,10 @@ const Patience = 3 * time.Minute
 // quorumPatience is how long it waits for Quorate's quorum, which an election or a restarted daemon brings back in seconds.
 const quorumPatience = 30 * time.Second
 
+// thawPatience is how long one of two nodes waits for it before it ends Pacemaker's maintenance alone. A daemon that
+// starts has replayed its log by then.
+const thawPatience = 5 * time.Second
+
 // Machine leads a cluster to a goal. It belongs to one goroutine.
 type Machine struct {
 	goal  Goal
@@ -138,6 +152,8 @@ type Machine struct {
 	quorate  time.Duration // When quorum was last seen.
 	awaited  string        // What the machine last waited for.
 	failure  error         // Why the goal is given up; nil = it is not.
+	retreat  error         // Why the cluster goes back from arming; nil = it does not.
+	unarmed  error         // Why Quorate was put in charge without all watchdogs; nil = it was not.
 }
 
 // New returns a machine. A handover that has not passed its gate after limit is called off. Times count from 0.
@@ -146,7 +162,11 @@ func New(goal Goal, limit time.Duration) *Machine {
 }
 
 // Interrupt gives the goal up. The machine goes on until somebody manages.
-func (m *Machine) Interrupt() { m.fail(ErrInterrupted) }
+func (m *Machine) Interrupt() {
+	if m.retreat == nil {
+		m.fail(ErrInterrupted)
+	}
+}
 
 func (m *Machine) fail(err error) {
 	if m.failure == nil {
@@ -167,7 +187,7 @@ func (m *Machine) Finished(now time.Duration, s Step, err error) {
 		// It may have been committed all the same, which the next view shows. Otherwise the gate has to be passed anew.
 		m.awaited = err.Error()
 		m.done[Gate], m.done[GateBack] = false, false
-	case errors.Is(err, ErrNotYet), m.phase == command.PhaseDetaching, m.phase == command.PhaseThawing:
+	case errors.Is(err, ErrNotYet), m.phase == command.PhaseDetaching, m.phase == command.PhaseArming, m.phase == command.PhaseThawing:
 		m.awaited = err.Error()
 	default:
 		m.fail(err)
@@ -203,6 +223,8 @@ func (m *Machine) Next(now time.Duration, v *View) Step {
 		return m.freezing(v)
 	case command.PhaseDetaching:
 		return m.detaching(v)
+	case command.PhaseArming:
+		return m.arming(v)
 	case command.PhaseManaging:
 		return m.managing(v)
 	case command.PhaseHolding:
@@ -229,17 +251,24 @@ func (m *Machine) unformed(v *View) Step {
 	members := v.names(func(n *Node) bool { return n.Member })
 	// While Pacemaker is in charge, a part of a held cluster is of no use, and nothing is lost with it.
 	useless := v.Pacemaker != nil && !v.Pacemaker.Maintenance && !slices.ContainsFunc(v.Nodes, func(n Node) bool {
-		return n.Member && (!n.Daemon || n.Phase == command.PhaseManaging || n.Phase == command.PhaseDetaching)
+		return n.Member && (!n.Daemon || n.Phase == command.PhaseManaging || n.Phase == command.PhaseDetaching || n.Phase == command.PhaseArming)
 	})
 	partial := slices.ContainsFunc(v.Nodes, func(n Node) bool { return n.Reached && n.Phase == "" })
+	// Thawing leads to Pacemaker alone, so one of two nodes needs no quorum for it. Pacemaker then fences the other.
+	alone := len(v.Nodes) == 2 && len(members) == 1 && v.Pacemaker != nil && v.Pacemaker.Configured && m.now-m.quorate > thawPatience &&
+		slices.ContainsFunc(v.Nodes, func(n Node) bool { return n.Phase == command.PhaseThawing && !n.Masked && !n.Tools })
 	switch {
+	case alone && v.Pacemaker.Maintenance:
+		return Step{Kind: Thaw}
+	case alone && m.done[Thaw]:
+		return end(errors.Join(m.failure, v.unreached("give the command again when it is back")))
 	case m.failure != nil && !m.phase.Unmanaged():
 		return end(m.failure)
 	case members == nil && m.goal == Back:
 		return end(v.unreached("Quorate may be left there"))
 	case useless && m.goal == Back:
 		return Step{Kind: Remove, Nodes: members}
-	case !m.done[Form] && (members == nil || useless && partial):
+	case m.goal != Settle && !m.done[Form] && (members == nil || useless && partial):
 		if !m.done[Inspect] {
 			return Step{Kind: Inspect}
 		}
@@ -255,8 +284,8 @@ func (m *Machine) unformed(v *View) Step {
 
 func (m *Machine) rehearsing(v *View) Step {
 	switch {
-	case m.failure != nil:
-		return end(m.failure)
+	case m.failure != nil, m.retreat != nil, m.goal == Settle:
+		return end(errors.Join(m.retreat, m.failure))
 	case m.goal == Back:
 		return Step{Kind: Remove, Nodes: v.names(func(n *Node) bool { return n.Member })}
 	case !m.done[Inspect]:
@@ -275,6 +304,9 @@ func (m *Machine) rehearsing(v *View) Step {
 	}
 	if m.goal == Rehearse {
 		return end(nil)
+	}
+	if !m.done[Guard] {
+		return Step{Kind: Guard, Nodes: v.all()}
 	}
 	return m.enter(command.PhaseFreezing)
 }
@@ -308,8 +340,12 @@ func (m *Machine) calledOff(v *View) bool {
 	if !m.begun {
 		return true // Another machine has begun it.
 	}
-	if lost := v.names(func(n *Node) bool { return !n.Reached || !n.Online || !n.Pacemaker }); lost != nil {
+	started := v.Phase == command.PhaseFreezing || !v.sbd() || m.done[Prepare]
+	if lost := v.names(func(n *Node) bool { return !n.Reached || !n.Online || started && !n.Pacemaker }); lost != nil {
 		m.fail(fmt.Errorf("lost during the handover: %s", list(lost)))
+	}
+	if without := v.names(func(n *Node) bool { return started && n.Sbd && !n.SbdActive }); without != nil {
+		m.fail(fmt.Errorf("sbd does not run on %s", list(without)))
 	}
 	if m.now-m.began > m.limit {
 		m.fail(fmt.Errorf("the handover took more than %v: %s", m.limit, m.awaited))
@@ -328,13 +364,31 @@ func (m *Machine) detaching(v *View) Step {
 	if attached := v.attached(); attached != nil {
 		return Step{Kind: Detach, Nodes: attached}
 	}
+	if s, due := m.first(Carry); due {
+		return s
+	}
+	if !v.sbd() {
+		return m.release()
+	}
+	if v.unknown() || m.now-m.began > m.limit {
+		m.unarmed = errors.New("sbd could not be ended on all nodes, so their watchdogs may not be armed")
+		return m.release()
+	}
+	if s, due := m.clear(v); due {
+		return s
+	}
+	return m.enter(command.PhaseArming)
+}
+
+// release puts Quorate in charge.
+func (m *Machine) release() Step {
 	s := m.enter(command.PhaseManaging)
-	s.Probe = !m.begun || m.goal == Back
+	s.Probe = !m.begun || m.goal == Back || m.retreat != nil
 	return s
 }
 
 func (m *Machine) managing(v *View) Step {
-	if m.goal != Back || m.failure != nil {
+	if m.goal != Back || m.failure != nil || m.retreat != nil {
 		return m.stay(v)
 	}
 	if err := v.unreached("the way back needs all nodes"); err != nil {
@@ -344,12 +398,21 @@ func (m *Machine) managing(v *View) Step {
 	if s, due := m.first(InspectBack); due {
 		return s
 	}
+	if !m.done[Guard] {
+		return Step{Kind: Guard, Nodes: v.all()}
+	}
+	if v.sbd() {
+		if s, due := m.clear(v); due {
+			return s
+		}
+		return m.enter(command.PhaseHolding)
+	}
 	if !m.done[Prepare] {
 		// A Pacemaker that was left running may have an old configuration, which must not win against the new one.
 		if attached := v.attached(); attached != nil {
 			return Step{Kind: Detach, Nodes: attached}
 		}
-		return Step{Kind: Prepare, Nodes: v.names(func(*Node) bool { return true })}
+		return Step{Kind: Prepare, Nodes: v.all()}
 	}
 	if why := v.unsettled(); why != "" {
 		if m.now-m.progress > Patience/2 {
@@ -370,18 +433,16 @@ func (m *Machine) stay(v *View) Step {
 		m.cleaned = true
 		return Step{Kind: Detach, Nodes: attached}
 	}
-	// A healthy node that was not reached may still run Pacemaker, which must not lose its quorum.
-	unknown := v.names(func(n *Node) bool { return !n.Reached && n.Online })
-	if running := v.names(func(n *Node) bool { return n.Corosync }); running != nil && unknown == nil && !m.done[StopCorosync] {
+	if running := v.names(func(n *Node) bool { return n.Corosync }); running != nil && !v.unknown() && !m.done[StopCorosync] {
 		return Step{Kind: StopCorosync, Nodes: running}
 	}
 	switch m.goal {
 	case Rehearse:
 		return end(errors.New("there is nothing to rehearse: Quorate manages the cluster"))
 	case Back:
-		return end(m.failure)
+		return end(errors.Join(m.retreat, m.failure, m.unarmed))
 	default:
-		return end(v.unreached("Pacemaker may be left there, in maintenance"))
+		return end(errors.Join(m.retreat, m.unarmed, v.unreached("Pacemaker may be left there, in maintenance, until it is back")))
 	}
 }
 
@@ -389,8 +450,14 @@ func (m *Machine) holding(v *View) Step {
 	if m.calledOff(v) {
 		return m.enter(command.PhaseDetaching)
 	}
+	if v.sbd() && !m.done[Prepare] {
+		return m.returnWatchdogs(v)
+	}
 	if why := v.unsettled(); why != "" {
 		return m.wait(why)
+	}
+	if own := v.names(func(n *Node) bool { return n.Tools }); own != nil {
+		return Step{Kind: ReturnTools, Nodes: own}
 	}
 	if s, due := m.first(LoadBack, GateBack); due {
 		return s
@@ -400,7 +467,7 @@ func (m *Machine) holding(v *View) Step {
 
 func (m *Machine) thawing(v *View) Step {
 	// A node that has booted and does not start Pacemaker by itself would be fenced.
-	if stopped := v.names(func(n *Node) bool { return n.Reached && (!n.Pacemaker || n.Masked) }); stopped != nil {
+	if stopped := v.names(func(n *Node) bool { return n.Reached && (!n.Pacemaker || n.Masked || n.Tools) }); stopped != nil {
 		return Step{Kind: StartPacemaker, Nodes: stopped}
 	}
 	switch away := v.names(func(n *Node) bool { return n.Reached && !n.Joined }); {
@@ -447,9 +514,16 @@ func (v *View) names(is func(*Node) bool) (names []string) {
 	return names
 }
 
-// attached lists the nodes on which Pacemaker is known to run, or to be able to start.
-func (v *View) attached() []string {
-	return v.names(func(n *Node) bool { return n.Reached && (n.Pacemaker || !n.Masked) })
+func (v *View) all() []string { return v.names(func(*Node) bool { return true }) }
+
+// attached reports whether Pacemaker is known to run on the node, to be able to start, or to have the tools.
+func (n *Node) attached() bool { return n.Reached && (n.Pacemaker || !n.Masked || !n.Tools) }
+
+func (v *View) attached() []string { return v.names((*Node).attached) }
+
+// unknown reports whether a healthy node was not reached. It may still run Pacemaker, which must not lose its quorum.
+func (v *View) unknown() bool {
+	return v.names(func(n *Node) bool { return !n.Reached && n.Online }) != nil
 }
 
 func (v *View) unreached(consequence string) error {

@@ -27,7 +27,9 @@ type machine struct {
 	pacemaker, corosync, masked bool
 	live, disk                  config
 	member, daemon              bool
-	phase                       command.Phase
+	// tools says that the tools are Quorate's, armed that it has the watchdog, and unfit that it cannot arm that.
+	tools, armed, unfit bool
+	phase               command.Phase
 }
 
 func (m *machine) here() bool { return !m.off && !m.cut }
@@ -40,6 +42,8 @@ type model struct {
 	trace []string
 	nodes []*machine
 	phase command.Phase
+	// sbd says that sbd runs with corosync.
+	sbd bool
 	// members counts the nodes that have joined Quorate.
 	members int
 	// quorateAgrees and pacemakerAgrees say that a gate was passed since the other manager last acted.
@@ -58,8 +62,8 @@ var (
 	errFailed = errors.New("the step has failed")
 )
 
-func newModel(t *testing.T, slow delay) *model {
-	w := &model{t: t, slow: slow, pacemakerAgrees: true}
+func newModel(t *testing.T, slow delay, sbd bool) *model {
+	w := &model{t: t, slow: slow, sbd: sbd, pacemakerAgrees: true}
 	for _, name := range []string{"a", "b", "c"} {
 		c := config{epoch: 1, configured: true}
 		w.nodes = append(w.nodes, &machine{name: name, pacemaker: true, corosync: true, live: c, disk: c})
@@ -90,6 +94,12 @@ func (w *model) check() {
 		w.fatalf("a manager acts that has not passed its gate")
 	case slices.ContainsFunc(w.nodes, func(n *machine) bool { return n.pacemaker && !n.live.maintenance && !n.live.configured }):
 		w.fatalf("Pacemaker manages without the configuration")
+	case slices.ContainsFunc(w.nodes, func(n *machine) bool { return n.armed && n.corosync }):
+		w.fatalf("sbd is started while Quorate has the watchdog")
+	case w.sbd && pacemaker && slices.ContainsFunc(w.nodes, func(n *machine) bool { return !n.off && !n.corosync }):
+		w.fatalf("Pacemaker manages, and a machine that runs has no sbd")
+	case pacemaker && slices.ContainsFunc(w.nodes, func(n *machine) bool { return n.tools && n.pacemaker }):
+		w.fatalf("Pacemaker manages without its tools")
 	}
 	if w.phase == command.PhaseManaging {
 		w.pacemakerAgrees = false
@@ -130,6 +140,7 @@ func (w *model) spread(from *machine) {
 		if w.quorum(n) && (n == from || w.lag.log <= 0) {
 			n.phase = w.phase
 		}
+		n.armed = w.sbd && !n.unfit && !n.corosync && (n.phase == command.PhaseArming || n.phase == command.PhaseManaging)
 	}
 	w.check()
 }
@@ -147,7 +158,8 @@ func (w *model) view(from *machine) *View {
 		x := Node{Name: n.name}
 		if n.here() {
 			x = Node{Name: n.name, Reached: true, Pacemaker: n.pacemaker, Corosync: n.corosync, Masked: n.masked, Joined: n.pacemaker && from.pacemaker,
-				Saved: n.disk == from.live, Member: n.member, Daemon: n.member && n.daemon, Online: v.Quorum && w.quorum(n)}
+				Saved: n.disk == from.live, Member: n.member, Daemon: n.member && n.daemon, Online: v.Quorum && w.quorum(n),
+				Tools: n.tools, Sbd: w.sbd && n.member, SbdActive: w.sbd && n.corosync, Armed: n.armed, Guarded: n.armed}
 			if x.Daemon {
 				x.Phase = n.phase
 			}
@@ -195,7 +207,7 @@ func (w *model) changes(s Step, n *machine) []func() {
 	case LoadBack:
 		return []func(){edit(true, true)}
 	case Detach:
-		return []func(){func() { n.masked = true }, func() {
+		return []func(){func() { n.tools = true }, func() { n.masked = true }, func() {
 			if n.pacemaker && !n.live.maintenance {
 				w.fatalf("Pacemaker on %s is stopped with its services", n.name)
 			}
@@ -206,7 +218,9 @@ func (w *model) changes(s Step, n *machine) []func() {
 	case Prepare:
 		return append([]func(){func() { n.disk = config{epoch: len(w.trace) + 1, maintenance: true} }}, start...)
 	case StartPacemaker:
-		return start
+		return append([]func(){func() { n.tools = false }}, start...)
+	case ReturnTools:
+		return []func(){func() { n.tools = false }}
 	case Remove:
 		return []func(){func() {
 			if n.phase == command.PhaseManaging {
@@ -297,7 +311,7 @@ func (w *model) drive(goal Goal, from *machine) error {
 func (w *model) heal() {
 	for _, n := range w.nodes {
 		if !n.here() {
-			n.off, n.cut, n.daemon = false, false, n.member
+			n.off, n.cut, n.armed, n.daemon = false, false, false, n.member
 			n.pacemaker, n.corosync, n.live = !n.masked, !n.masked, n.disk
 		}
 	}
@@ -314,9 +328,9 @@ func (w *model) reach(goal Goal) {
 		w.fatalf("goal %d: %v", goal, err)
 	}
 	for _, n := range w.nodes {
-		ok := n.pacemaker && !n.masked && !n.live.maintenance && n.member == (goal == Rehearse)
+		ok := n.pacemaker && !n.masked && !n.tools && !n.live.maintenance && n.member == (goal == Rehearse)
 		if goal == Run {
-			ok = n.masked && !n.pacemaker && !n.corosync && n.phase == command.PhaseManaging
+			ok = n.masked && !n.pacemaker && !n.corosync && n.tools && n.armed == w.sbd && n.phase == command.PhaseManaging
 		}
 		if !ok {
 			w.fatalf("goal %d leaves %+v", goal, *n)
@@ -335,18 +349,20 @@ var faults = map[string]func(w *model) error{
 }
 
 func (w *model) powerOff(n *machine) {
-	n.off, n.pacemaker, n.corosync, n.daemon = true, false, false, false
+	n.off, n.pacemaker, n.corosync, n.daemon, n.armed = true, false, false, false, false
 }
 
 // suffer runs a coordinator with a fault before an effect, and reports whether the fault came. Afterwards somebody must be in
-// charge: by the coordinator's own doing if it lives, and else by that of the next one, before any lost machine is back.
+// charge: by the coordinator's own doing if it lives, and else by that of a guard or the next one, before any lost machine is back.
 func (w *model) suffer(goal, then Goal, fault string, effect int) bool {
 	w.effects, w.fault = effect, func() error { return faults[fault](w) }
 	err := w.drive(goal, w.nodes[0])
 	came := w.effects <= 0
 	w.effects = 0
 	if errors.Is(err, errCrash) {
-		_ = w.drive(then, w.nodes[1]) // it cannot reach its goal while a machine is lost
+		if own := w.view(w.nodes[1]); then != Settle || own.Nodes[1].Need(own.Phase, false) == NeedsSettle {
+			_ = w.drive(then, w.nodes[1]) // it cannot reach its goal while a machine is lost
+		}
 	}
 	if !w.managed(w.nodes[1]) {
 		w.fatalf("nobody manages after %v", err)
@@ -358,16 +374,16 @@ func (w *model) suffer(goal, then Goal, fault string, effect int) bool {
 func TestMachine_FaultAtEachEffect(t *testing.T) {
 	t.Parallel()
 	for fault := range faults {
-		for _, goals := range [][2]Goal{{Run, Run}, {Run, Back}, {Back, Back}, {Back, Run}} {
-			for _, slow := range []delay{{}, {disk: 8}, {log: 8}} {
+		for _, goals := range [][3]Goal{{Run, Run, Run}, {Run, Back, Back}, {Back, Back, Back}, {Back, Run, Run}, {Run, Settle, Run}, {Back, Settle, Back}} {
+			for i, slow := range slices.Repeat([]delay{{}, {disk: 8}, {log: 8}}, 2) {
 				effect := 1
 				for came := true; came; effect++ {
-					w := newModel(t, slow)
+					w := newModel(t, slow, i >= 3)
 					if goals[0] == Back {
 						w.reach(Run)
 					}
 					came = w.suffer(goals[0], goals[1], fault, effect)
-					w.reach(goals[1])
+					w.reach(goals[2])
 				}
 				if effect < 20 {
 					t.Errorf("%s came at %d effects only", fault, effect)
@@ -382,11 +398,11 @@ func TestMachine_FaultAfterFault(t *testing.T) {
 	names := []string{"crash", "failure", "interrupt", "cut", "power", "own power"}
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		w := newModel(t, delay{r.IntN(9), r.IntN(9)})
+		w := newModel(t, delay{r.IntN(9), r.IntN(9)}, seed%2 == 1)
 		for range 4 {
 			w.effects, w.fault = 1+r.IntN(30), func() error { return errCrash }
 			_ = w.drive(Goal(r.IntN(3)), w.nodes[0]) // it may crash, or be asked for what cannot be
-			w.suffer(Goal(r.IntN(3)), Run+Goal(r.IntN(2)), names[r.IntN(len(names))], 1+r.IntN(30))
+			w.suffer(Goal(r.IntN(3)), Run+Goal(r.IntN(3)), names[r.IntN(len(names))], 1+r.IntN(30))
 		}
 		w.reach(Run + Goal(r.IntN(2)))
 	}
@@ -394,7 +410,7 @@ func TestMachine_FaultAfterFault(t *testing.T) {
 
 func TestMachine_RehearsalChangesNothingOfPacemaker(t *testing.T) {
 	t.Parallel()
-	w := newModel(t, delay{})
+	w := newModel(t, delay{}, true)
 	w.reach(Rehearse)
 	w.reach(Rehearse)
 	w.reach(Back)
@@ -403,11 +419,40 @@ func TestMachine_RehearsalChangesNothingOfPacemaker(t *testing.T) {
 	}
 }
 
+// A watchdog shows that it cannot be armed only when sbd has let go of it.
+func TestMachine_UnarmedWatchdogGoesBack(t *testing.T) {
+	t.Parallel()
+	for fault := range faults {
+		for effect, came := 1, true; came; effect++ {
+			w := newModel(t, delay{}, true)
+			w.nodes[1].unfit = true
+			came = w.suffer(Run, Settle, fault, effect)
+			if !came && w.phase != command.PhaseRehearsing {
+				w.fatalf("the phase is %s", w.phase)
+			}
+			w.reach(Back)
+		}
+	}
+}
+
+// One of two nodes has no quorum, and needs none to end the maintenance of a Pacemaker that is to manage.
+func TestMachine_OneOfTwoThaws(t *testing.T) {
+	t.Parallel()
+	for phase, want := range map[command.Phase]Kind{command.PhaseThawing: Thaw, command.PhaseHolding: Wait, command.PhaseFreezing: Wait} {
+		v := &View{Pacemaker: &Pacemaker{Maintenance: true, Configured: true},
+			Nodes: []Node{{Name: "a", Reached: true, Pacemaker: true, Member: true, Daemon: true, Phase: phase}, {Name: "b"}}}
+		m := New(Settle, time.Minute)
+		if early, late := m.Next(time.Second, v).Kind, m.Next(2*thawPatience, v).Kind; early != Wait || late != want {
+			t.Errorf("%s: the steps are %s and %s, want %s and %s", phase, early, late, Wait, want)
+		}
+	}
+}
+
 // An administrator who finds nobody in charge may well end Pacemaker's maintenance by hand.
 func TestMachine_MaintenanceEndedByHand(t *testing.T) {
 	t.Parallel()
 	for effect := 1; ; effect++ {
-		w := newModel(t, delay{})
+		w := newModel(t, delay{}, false)
 		w.effects, w.fault = effect, func() error { return errCrash }
 		if w.drive(Run, w.nodes[0]) == nil || !w.nodes[1].pacemaker {
 			return
