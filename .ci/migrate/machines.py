@@ -159,7 +159,6 @@ class Machine:
         self.write("/etc/passwd", (self.lab.root / "etc/passwd").read_text() + "quorate:x:900:900::/var/lib/quorate:/usr/sbin/nologin\n")
         self.write("/etc/group", (self.lab.root / "etc/group").read_text() + "quorate:x:900:\n")
         if self.lab.setup.fencing == "power":
-            self.write("/etc/systemd/system/sbd.service", "[Service]\nType=oneshot\nExecStart=/bin/true\n")  # the root may have it enabled
             return
         disk = self.lab.setup.fencing == "disk"
         self.write("/usr/sbin/lab-reset", (HERE / "agents/lab-reset").read_text(), 0o755)

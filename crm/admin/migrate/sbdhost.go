@@ -147,7 +147,7 @@ func (s *surveyor) sbdShutdown(ctx context.Context, settings sbdSettings) {
 	synchronized := cib.IsTrue(settings[name])
 	if settings[name] == "" {
 		features, _ := run(ctx, queryTime, nil, tool("pacemakerd"), "--features") // without an answer it is not known to be the default
-		synchronized = slices.Contains(strings.Fields(string(features)), "sbd-sync")
+		synchronized = slices.Contains(strings.Fields(string(features)), "default-sbd-sync")
 	}
 	if !synchronized {
 		s.block("set "+name+"=yes, and restart the cluster on one node after the other", "sbd would reset the node when Pacemaker ends while services run")
