@@ -44,6 +44,8 @@ type model struct {
 	phase command.Phase
 	// sbd says that sbd runs with corosync.
 	sbd bool
+	// byHand says that an administrator has ended Pacemaker's maintenance.
+	byHand bool
 	// members counts the nodes that have joined Quorate.
 	members int
 	// quorateAgrees and pacemakerAgrees say that a gate was passed since the other manager last acted.
@@ -98,7 +100,7 @@ func (w *model) check() {
 		w.fatalf("sbd is started while Quorate has the watchdog")
 	case w.sbd && pacemaker && slices.ContainsFunc(w.nodes, func(n *machine) bool { return !n.off && !n.corosync }):
 		w.fatalf("Pacemaker manages, and a machine that runs has no sbd")
-	case pacemaker && slices.ContainsFunc(w.nodes, func(n *machine) bool { return n.tools && n.pacemaker }):
+	case pacemaker && !w.byHand && slices.ContainsFunc(w.nodes, func(n *machine) bool { return n.tools && n.pacemaker }):
 		w.fatalf("Pacemaker manages without its tools")
 	}
 	if w.phase == command.PhaseManaging {
@@ -457,6 +459,7 @@ func TestMachine_MaintenanceEndedByHand(t *testing.T) {
 		if w.drive(Run, w.nodes[0]) == nil || !w.nodes[1].pacemaker {
 			return
 		}
+		w.byHand = true
 		w.nodes[1].live = config{epoch: w.nodes[0].live.epoch + 1, configured: true}
 		w.reach(Back)
 	}
