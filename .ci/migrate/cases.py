@@ -42,11 +42,11 @@ def round_trip(c: Cluster) -> None:
     expect("Restart=no" in holder.sh("cat /run/systemd/system/lab.service.d/zz-quorate.conf"), "systemd may restart the adopted unit")
 
     since, victim = len(c.events()), min(set(c.n) - {"n1"}, key=lambda n: n not in judge.Places(c.events()).promoted["lazy"])
-    if c.lab.setup.fencing == "power":
+    if c.lab.setup.fencing == "disk":
+        c.n[victim].cut()  # it has to find the message in its slot
+    else:
         with c.lab.power:
             c.n[victim].power_off()
-    else:
-        c.n[victim].cut()  # it has to end itself
     c.recover(victim, since)
     c.judge(since, victim)
 

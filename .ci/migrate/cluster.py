@@ -86,7 +86,7 @@ class Cluster:
             until("the fencing", lambda: happened("fence"))
         else:
             end = time.monotonic() + 5 * WATCHDOG_SECONDS
-            until("the services of the lost node", lambda: elsewhere() or not fenceable and time.monotonic() > end)
+            until("the services of the lost node", lambda: happened("fence") or elsewhere() or not fenceable and time.monotonic() > end)
             if not happened("fence"):
                 self.lab.reboot(victim)
         until("ssh on the fenced node", lambda: self.n["n1"].sh(f"ssh -o ConnectTimeout=2 {victim} echo up"), every=1)
