@@ -86,7 +86,7 @@ class PacemakerCluster(Cluster):
         machine.write("/etc/drbd.d/r0.res", (EXAMPLES / "nfs-drbd/r0.res").read_text())
         machine.run(f"""chown hacluster:haclient /var/lib/pacemaker/cib/cib.xml; echo SBD_DEVICE={SLOTS} >>/etc/default/sbd
             for unit in corosync pacemaker; do systemctl -q --no-reload add-wants multi-user.target $unit; done
-            systemctl -q --no-reload add-requires corosync sbd; systemctl -q --no-reload add-requires pacemaker sbd
+            systemctl -q --no-reload add-requires corosync.service sbd; systemctl -q --no-reload add-requires pacemaker.service sbd
             DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ./core.deb
             ln -s /usr/libexec/quorate/crm /usr/local/bin/; mkdir -p /srv/lv; drbdadm create-md r0; drbdadm up r0""")
 
