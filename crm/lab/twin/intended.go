@@ -27,6 +27,7 @@ var intended = []struct {
 	{"no waiting for replies", withoutReplies},
 	{"an attribute that no node has", reworded(KindTools, `does not exist\nexit 78`, `does not exist\nexit 105`)},
 	{"cleanup probes what a probe found", cleanupProbes},
+	{"a monitor outlasts a cleanup", monitorOutlastsCleanup},
 	{"no probes when another node joins", probedAgainAtJoin},
 	{"the monitor after on-fail=demote", monitorAfterDemote},
 	{"lists of a transition that continues", sameInstancesNow},
@@ -100,6 +101,13 @@ func withoutReplies(p *stepPair, d Difference) bool {
 
 func cleanupProbes(p *stepPair, d Difference) bool {
 	return d.Kind == KindCalls && strings.Contains(p.ours.Step, "--cleanup") && d.Theirs == "" && (d.Ours == "probe" || d.Ours == "probe=8")
+}
+
+// monitorOutlastsCleanup matches a recurring monitor that finds a service stopped, after the probe has found the same.
+func monitorOutlastsCleanup(p *stepPair, d Difference) bool {
+	stopped := func(call string) bool { return strings.HasPrefix(call, "monitor-") && strings.HasSuffix(call, "=7") }
+	return d.Kind == KindCalls && (strings.Contains(p.ours.Step, "--cleanup") || strings.Contains(p.ours.Step, "--refresh")) &&
+		strings.HasPrefix(d.Theirs, "probe=7") && addsOnly(d.Theirs, d.Ours, stopped)
 }
 
 func monitorAfterDemote(p *stepPair, d Difference) bool {
