@@ -217,11 +217,30 @@ func (o *ticketOptions) constraints(c *cluster) error {
 			o.xml.Close("ticket")
 		}
 		o.xml.Close("tickets")
+		o.referredResources(found)
 	case len(found.Children) == 1:
 		found = found.Children[0]
 	}
 	o.printf("Constraints XML:\n\n%s", found)
 	return nil
+}
+
+// referredResources lists each resource once that the constraints name. The API schema wants its id to be in the output.
+func (o *ticketOptions) referredResources(constraints *xmltree.Element) {
+	listed := map[string]bool{"": true}
+	o.xml.Open("resources")
+	constraints.Each(func(e *xmltree.Element) bool {
+		id := attrOf(e, "rsc")
+		if e.Name == "resource_ref" {
+			id = attrOf(e, "id")
+		}
+		if !listed[id] {
+			listed[id] = true
+			o.xml.Empty("resource", "id", id)
+		}
+		return true
+	})
+	o.xml.Close("resources")
 }
 
 func ticketAttributes(t *cib.TicketState) (list []cib.Attr) {
