@@ -15,7 +15,11 @@ var intended = []struct {
 	matches func(p *stepPair, d Difference) bool
 }{
 	{"the daemon's variables", variables("GOTRACEBACK", "HA_LOGD", "HA_LOGFILE", "HA_RSCTMP", "HA_SBIN_DIR", "HA_VARRUN", "HOME", "LC_ALL",
-		"PATH", "PCMK_logfile", "PCMK_logpriority", "PCMK_watchdog", "QUORATE_RUN", "SHELL", "PCMK_service", "OCF_RESKEY_crm_feature_set")},
+		"PATH", "PCMK_logfile", "PCMK_logpriority", "PCMK_watchdog", "QUORATE_RUN", "SHELL", "PCMK_service", "OCF_RESKEY_crm_feature_set",
+		"PCMK_LOGFACILITY", "PCMK_LOGFILE")},
+	{"variables of Pacemaker 2", func(p *stepPair, d Difference) bool {
+		return variables("HA_mcp", "PCMK_mcp", "HA_quorum_type", "PCMK_quorum_type")(p, d) && d.Theirs == absent
+	}},
 	{"a fence agent's variables", func(p *stepPair, d Difference) bool {
 		return variables("OCF_OUTPUT_FORMAT", "QUORATE_ROOT")(p, d) && d.Call.Resource == fenceAgentName
 	}},
@@ -25,9 +29,11 @@ var intended = []struct {
 	}},
 	{"the reason of a timeout", reworded(KindStatus, `Resource agent did not complete within .*?(;|$)`, `timed out after .*?(;|$)`)},
 	{"no waiting for replies", withoutReplies},
+	{"a parameter of a group's member", reworded(KindOutput, `Multiple attributes match name=\w+\n(  Value: .*\n)+\nexit 0`, `exit 0`)},
 	{"an attribute that no node has", reworded(KindTools, `does not exist\nexit 78`, `does not exist\nexit 105`)},
 	{"cleanup probes what a probe found", cleanupProbes},
 	{"a monitor outlasts a cleanup", monitorOutlastsCleanup},
+	{"nothing stops for a cleanup", restartedWhileProbing},
 	{"no probes when another node joins", probedAgainAtJoin},
 	{"the monitor after on-fail=demote", monitorAfterDemote},
 	{"lists of a transition that continues", sameInstancesNow},
@@ -42,6 +48,10 @@ var intended = []struct {
 	{demotedName, redefinedAfterDemote},
 	{"the stop of a deleted resource", stopOfDeleted},
 	{"a restart stays on its node", restartInPlace},
+	{"an optional colocation with a clone", placedAsByVersion3},
+	{"alarms", func(_ *stepPair, d Difference) bool {
+		return d.Kind == KindStatus && d.Theirs == "" && strings.HasPrefix(d.Ours, "attribute anomaly-")
+	}},
 	{"a fence device stays started", deviceStaysStarted},
 }
 

@@ -1,0 +1,38 @@
+package twin
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file matches the intended differences in what the two stacks decide to do.
+
+// changing reports whether the operation changes what a service does.
+func changing(c Call) bool {
+	return slices.Contains([]string{"start", "stop", "promote", "demote", "migrate_to", "migrate_from"}, c.Operation)
+}
+
+// restartedWhileProbing matches a cleanup or refresh in which Quorate has left all services as they were, while Pacemaker
+// has stopped some and brought them back to the same place.
+func restartedWhileProbing(p *stepPair, d Difference) bool {
+	forgets := strings.Contains(p.ours.Step, "--cleanup") || strings.Contains(p.ours.Step, "--refresh")
+	return d.Kind == KindCalls && forgets && !slices.ContainsFunc(p.ours.Calls, changing) && slices.ContainsFunc(p.theirs.Calls, changing) &&
+		slices.Equal(p.theirs.Services, p.ours.Services) && addsOnly(d.Ours, d.Theirs, func(call string) bool { return !strings.Contains(call, "=") })
+}
+
+var optionalWithClone = regexp.MustCompile(`(?m)^colocation \S+ \d+: \S+ (dbs:Promoted|caches)$`)
+
+// placedAsByVersion3 matches a step beside Pacemaker 2.1 after which the same services run in the same roles, but on other
+// nodes, if a generated scenario has an optional colocation with its clone.
+func placedAsByVersion3(p *stepPair, d Difference) bool {
+	version2 := slices.ContainsFunc(p.theirs.Calls, func(c Call) bool { return c.Environment["PCMK_mcp"] != "" })
+	roles := func(o *Outcome) (list []string) {
+		for _, service := range o.Services {
+			list = append(list, service[:strings.LastIndexByte(service, ' ')])
+		}
+		return list
+	}
+	return version2 && optionalWithClone.MatchString(p.scenario.Text) && !slices.Equal(p.theirs.Services, p.ours.Services) &&
+		slices.Equal(roles(p.theirs), roles(p.ours)) && slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors, KindStatus}, d.Kind)
+}
