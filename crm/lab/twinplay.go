@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -34,6 +35,8 @@ type player struct {
 	down map[*machine]bool
 	// waiting has the names of the machines that the fence device has switched on, and that wait for the step "boot".
 	waiting sync.Map
+	// offSince is when the fence device has switched a machine off, until it switches one on; nil at other times.
+	offSince atomic.Pointer[time.Time]
 	// waited is the time that the player has slept. Limits go by it and not by the clock, so they grow on a busy computer.
 	waited time.Duration
 	read   int // how much of the agents' log belongs to earlier steps
@@ -104,9 +107,14 @@ func (p *player) prepare(s *twin.Scenario, release string) error {
 	}
 	p.power.On = func(node string) error {
 		p.waiting.Store(node, true)
+		p.offSince.Store(nil)
 		return nil
 	}
-	p.power.Off = func(node string) error { return p.switchOff(p.node(node)) }
+	p.power.Off = func(node string) error {
+		now := time.Now()
+		p.offSince.Store(&now)
+		return p.switchOff(p.node(node))
+	}
 	return nil
 }
 

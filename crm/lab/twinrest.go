@@ -21,7 +21,9 @@ const (
 	quietTime = 1500 * time.Millisecond
 	// noQuorumTime is how long a cluster is watched that has lost its quorum, as it has no leader that could say that it is idle.
 	noQuorumTime = 8 * time.Second
-	lookEvery    = 200 * time.Millisecond
+	// rebootLimit is how long a node that was switched off may wait for the "on" of its reboot.
+	rebootLimit = 30 * time.Second
+	lookEvery   = 200 * time.Millisecond
 )
 
 var errRestless = errors.New("no rest")
@@ -156,6 +158,9 @@ func (p *player) expectsQuorum() bool {
 
 // idle returns the status if the cluster has taken note of all that has happened to its machines and has nothing to do.
 func (p *player) idle() (*twin.Status, error) {
+	if since := p.offSince.Load(); since != nil && time.Since(*since) < rebootLimit {
+		return nil, errors.New("a fenced node has not been switched on yet")
+	}
 	out, err := p.shell("crm_mon --output-as=xml --inactive --exclude=fencing 2>/dev/null")
 	if err != nil {
 		return nil, err

@@ -92,6 +92,9 @@ func Compare(s *Scenario, theirs []Recording, ours Recording) Result {
 				continue
 			}
 			pair := &stepPair{scenario: s, step: step, theirs: &run[step], ours: &ours[step], earlier: ours[:step]}
+			if step+1 < len(run) {
+				pair.theirNext = &run[step+1]
+			}
 			found := pair.compare()
 			if !compared || len(unexplained(found)) < len(unexplained(best)) {
 				best, compared = found, true
@@ -123,6 +126,7 @@ type stepPair struct {
 	step         int
 	theirs, ours *Outcome
 	earlier      Recording // Quorate's outcomes of the steps before
+	theirNext    *Outcome  // Pacemaker's outcome of the next step; nil after the last one
 	found        []Difference
 }
 

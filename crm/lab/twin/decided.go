@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -35,4 +36,38 @@ func placedAsByVersion3(p *stepPair, d Difference) bool {
 	}
 	return version2 && optionalWithClone.MatchString(p.scenario.Text) && !slices.Equal(p.theirs.Services, p.ours.Services) &&
 		slices.Equal(roles(p.theirs), roles(p.ours)) && slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors, KindStatus}, d.Kind)
+}
+
+// startedByAnEarlyScore matches a start and a stop of a service that nothing orders after a promotion, on a node whose
+// instance has set its score while another one was still starting. The service ends up where Pacemaker has it.
+func startedByAnEarlyScore(p *stepPair, d Difference) bool {
+	resource, node, _ := strings.Cut(d.Subject, " on ")
+	start := p.lastCall(resource, node, math.MaxInt, "start")
+	if d.Kind != KindCalls || start == nil || d.Ours != strings.TrimSpace(d.Theirs+" start stop") || !slices.Equal(p.theirs.Services, p.ours.Services) {
+		return false
+	}
+	return slices.ContainsFunc(p.ours.Calls, func(c Call) bool {
+		return c.Operation == "start" && c.Tools != "" && c.Node != node && c.Begin < start.Begin && start.Begin < c.End &&
+			!p.scenario.ordered[[2]string{c.Resource, resource}]
+	})
+}
+
+// decidedAgainAtOnce matches a step in which Quorate has done what Pacemaker has, and after that has moved services to where
+// Pacemaker moves them in its next step.
+func decidedAgainAtOnce(p *stepPair, d Difference) bool {
+	moved := without(p.ours.Services, p.theirs.Services)
+	if p.theirNext == nil || len(moved) == 0 || len(without(moved, p.theirNext.Services)) > 0 {
+		return false
+	}
+	changes := func(o *Outcome) (list []string) {
+		for _, c := range o.Calls {
+			if changing(c) {
+				list = append(list, c.String())
+			}
+		}
+		return list
+	}
+	theirs, ours := changes(p.theirs), changes(p.ours)
+	return len(theirs) > 0 && len(theirs) < len(ours) && len(without(theirs, ours[:len(theirs)])) == 0 &&
+		slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors, KindStatus}, d.Kind)
 }

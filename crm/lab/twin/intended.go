@@ -29,7 +29,7 @@ var intended = []struct {
 	}},
 	{"the reason of a timeout", reworded(KindStatus, `Resource agent did not complete within .*?(;|$)`, `timed out after .*?(;|$)`)},
 	{"no waiting for replies", withoutReplies},
-	{"a parameter of a group's member", reworded(KindOutput, `Multiple attributes match name=\w+\n(  Value: .*\n)+\nexit 0`, `exit 0`)},
+	{"a parameter of a group's member", reworded(KindOutput, `^Multiple attributes match name=\w+\n(  Value: .*\n)+\nSet `, `^Set `)},
 	{"an attribute that no node has", reworded(KindTools, `does not exist\nexit 78`, `does not exist\nexit 105`)},
 	{"cleanup probes what a probe found", cleanupProbes},
 	{"a monitor outlasts a cleanup", monitorOutlastsCleanup},
@@ -49,6 +49,8 @@ var intended = []struct {
 	{"the stop of a deleted resource", stopOfDeleted},
 	{"a restart stays on its node", restartInPlace},
 	{"an optional colocation with a clone", placedAsByVersion3},
+	{"the first promotion score", startedByAnEarlyScore},
+	{"a decision after each transition", decidedAgainAtOnce},
 	{"alarms", func(_ *stepPair, d Difference) bool {
 		return d.Kind == KindStatus && d.Theirs == "" && strings.HasPrefix(d.Ours, "attribute anomaly-")
 	}},
