@@ -288,5 +288,5 @@ CLUSTERS: dict[Setup, dict[str, Case]] = {
     Setup("scsi", "scsi"): {"cut": revoke},
     Setup("upgrade", "power", nfs=True, released=True): {"back": way_back, "rolling": upgrade},
     Setup("pacemaker", "disk", nfs=True, pacemaker=True): {
-        "over": moving.over, "replication": replication, "panic": panic, "back": moving.back, "sbd-panic": panic},
+        "over": moving.over, "panic": panic, "back": moving.back, "again": moving.over, "replication": replication},
 }
