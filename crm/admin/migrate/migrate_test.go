@@ -218,8 +218,9 @@ func TestHistory_Compare(t *testing.T) {
 
 func TestInspectReport(t *testing.T) {
 	t.Parallel()
-	// The node that was offline has an older CIB.
-	files := [][2]string{{"r/alpha/corosync.conf", testConf}, {"r/alpha/cib.xml", testCIB}, {"r/gamma/cib.xml", ""},
+	// The file from the disk has no status, and the node that was offline has an older CIB.
+	files := [][2]string{{"r/alpha/corosync.conf", testConf}, {"r/alpha/cib.xml.live", testCIB}, {"r/gamma/cib.xml", ""},
+		{"r/alpha/cib.xml", testCIB[:strings.Index(testCIB, "<status>")] + "</cib>"},
 		{"r/beta/cib.xml", strings.NewReplacer(`epoch="40"`, `epoch="39"`, `"online"`, `"offline"`).Replace(testCIB)}}
 	dir := t.TempDir()
 	var packed bytes.Buffer

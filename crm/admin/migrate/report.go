@@ -67,7 +67,7 @@ type report struct {
 func (r *report) take(ctx context.Context, file string, content io.Reader) error {
 	base := path.Base(file)
 	isInput := r.history != nil && inputName.MatchString(base)
-	if base != "corosync.conf" && base != "cib.xml" && base != "sbd" && !isInput {
+	if base != "corosync.conf" && base != "cib.xml" && base != "cib.xml.live" && base != "sbd" && !isInput {
 		return ctx.Err()
 	}
 	data, err := bounded.ReadAll(content, maxCIB)
@@ -111,13 +111,13 @@ func (r *report) inspectSbd() (f Findings) {
 	return f
 }
 
-// takeCIB keeps the newest CIB.
+// takeCIB keeps the newest CIB with a status. A report has that as cib.xml.live, and the file from the disk as cib.xml.
 func (r *report) takeCIB(data []byte) error {
 	doc, problems, err := cibxml.Read(data)
 	if err != nil {
 		return err
 	}
-	if r.doc != nil && (versionOf(doc).before(versionOf(r.doc)) || versionOf(doc) == versionOf(r.doc) && doc.Head.NumUpdates <= r.doc.Head.NumUpdates) {
+	if r.doc != nil && !supersedes(doc, r.doc) {
 		return nil
 	}
 	r.doc, r.findings = doc, nil
@@ -125,6 +125,13 @@ func (r *report) takeCIB(data []byte) error {
 		r.findings.problem(Differs, p)
 	}
 	return nil
+}
+
+func supersedes(doc, other *cib.Document) bool {
+	if has := len(doc.Status.Nodes) > 0; has != (len(other.Status.Nodes) > 0) {
+		return has
+	}
+	return versionOf(other).before(versionOf(doc)) || versionOf(doc) == versionOf(other) && doc.Head.NumUpdates > other.Head.NumUpdates
 }
 
 // eachFile calls visit for the plain files below a folder, or in a tar archive. It unpacks nothing to the disk.
