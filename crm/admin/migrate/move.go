@@ -300,10 +300,12 @@ func (m *mover) loadConfiguration(ctx context.Context, st *command.State, wanted
 		}
 	}
 	cl := quorate()
-	if _, err := editor.AwaitKeys(ctx, cl, st, nil); err != nil {
+	// A node whose key comes later would get the secrets after its first probes, which fail without them.
+	keyed, err := editor.AwaitKeys(ctx, cl, st, m.names())
+	if err != nil {
 		return err
 	}
-	return configure(ctx, (&editor.Live{Client: cl}).Stored(ctx, &editor.Snapshot{Doc: st.Document, State: st}, cib.Diff(st.Document, wanted)))
+	return configure(ctx, (&editor.Live{Client: cl}).Stored(ctx, &editor.Snapshot{Doc: st.Document, State: keyed}, cib.Diff(st.Document, wanted)))
 }
 
 func configure(ctx context.Context, changes []cib.Change) error {
