@@ -230,7 +230,8 @@ class Lab:
         own = next(line[4:] for line in Path("/proc/self/cgroup").read_text().splitlines() if line.startswith("0::"))
         self.groups = folder / "cgroup" / own / f"quorate-migrate-{os.urandom(4).hex()}"
         self.groups.mkdir()
-        run("ip", "-batch", "-", stdin="link add lan type bridge\naddr add 10.77.0.254/24 dev lan\nlink set lan up\n")
+        # Without an address of its own a bridge takes that of a port, and ping fails for a minute when that machine is lost.
+        run("ip", "-batch", "-", stdin="link add lan address 02:77:00:00:00:fe type bridge\naddr add 10.77.0.254/24 dev lan\nlink set lan up\n")
         key = root / "etc/ssh/ssh_host_ed25519_key"  # a pair of keys that is at hand
         run("sh", TOP / "docs/dist/install.sh", "install",
             env={**os.environ, "DESTDIR": str(folder / "installed"), "COMPAT_DIR": "/usr/lib/quorate/bin"})
