@@ -49,10 +49,10 @@ class Result:
     def line(self) -> str:
         numbers = "".join(f"{sum(kind == counted for kind, _ in self.found):>9}" for counted in COUNTS)
         verdict = "FAILED" if self.found else "passed"
-        return f"{self.name:<21}{verdict:<7}{self.seconds:>5.0f}{self.writes:>8}{self.gap:>7.1f}{numbers}  {self.measured}".rstrip()
+        return f"{self.name:<22}{verdict:<7}{self.seconds:>5.0f}{self.writes:>8}{self.gap:>7.1f}{numbers}  {self.measured}".rstrip()
 
 
-HEADING = f"{'case':<28}{'s':>5}{'writes':>8}{'gap, s':>7}{'lost':>9}{'holders':>9}{'restarts':>9}{'fencings':>9}"
+HEADING = f"{'case':<29}{'s':>5}{'writes':>8}{'gap, s':>7}{'lost':>9}{'holders':>9}{'restarts':>9}{'fencings':>9}"
 
 
 def install_tools() -> None:
@@ -101,7 +101,7 @@ def try_cluster(cluster: Cluster, todo: list[Result], logs: str, keep: bool) -> 
             if not keep:
                 return []
             hold(cluster)
-        print(f"{cluster.setup.name:<21}{'up':<7}{time.time() - began:>5.0f}", flush=True)
+        print(f"{cluster.setup.name:<22}{'up':<7}{time.time() - began:>5.0f}", flush=True)
         while todo:
             result, *todo = todo
             try_case(cluster, CLUSTERS[cluster.setup][result.name.partition(":")[2]], result)
