@@ -81,8 +81,6 @@ func (s *service) provides(r *model.Resource) bool {
 	return len(sure(r)) > 0 && (!r.Failed || r.FailureIgnored) && (!s.promoted || r.Role == model.RolePromoted)
 }
 
-func (s *service) up() bool { return slices.ContainsFunc(s.instances, s.provides) }
-
 func (s *service) managed() bool {
 	return slices.ContainsFunc(s.instances, func(r *model.Resource) bool { return r.Managed })
 }
