@@ -211,6 +211,8 @@ def on_file(page: str, folder: str) -> None:
         agents = re.findall(r"ocf:(\w+):([\w-]+)", script)
         if "systemd:" in script or not all(os.path.exists(f"/usr/lib/ocf/resource.d/{p}/{kind}") for p, kind in agents):
             script = script.replace("crm configure", "crm -F configure")
+        if not block.commands.splitlines()[-1].startswith("crm "):
+            block.expected = []  # The output is that of a program which only the trial on machines runs.
         block.check(shell(script, cwd=folder, env=env))
     Block(page, "", ["primitive"]).check(shell("crm configure show", env=env))
 
