@@ -305,7 +305,10 @@ func (m *Member) Finished(id command.ActionID, r command.Result) {
 	if f, own := m.fences[id]; own {
 		delete(m.fences, id)
 		p := f.action
-		r.Local, r.Notifications = &p, f.notifications
+		r.Local = &p
+		if notifications := f.notifications; len(notifications) > 0 {
+			r.Notifications = &notifications
+		}
 		// Of those that failed the last one is enough: there may be many until somebody can be told.
 		m.dropped = true
 		m.outbox = slices.DeleteFunc(m.outbox, func(q command.Result) bool {

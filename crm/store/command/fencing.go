@@ -118,7 +118,9 @@ func (n *State) ownFencing(r *Result, timeMS int64, out *Outcome) {
 	n.fencedAs(rec)
 	if rec.OK && !rec.Late {
 		n.down(p.Target, timeMS, out)
-		n.addNotifications(r.Notifications)
+		if r.Notifications != nil {
+			n.addNotifications(*r.Notifications)
+		}
 	}
 	out.DecisionNeeded = true
 }

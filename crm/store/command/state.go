@@ -246,8 +246,9 @@ type Result struct {
 	Output string `cbor:"21,keyasint,omitempty" level:"2"`
 	// Evidence is that of a fencing.
 	Evidence *Evidence `cbor:"22,keyasint,omitempty" level:"2"`
-	// Notifications are to follow a Local fencing, for which no dispatch has recorded them.
-	Notifications []Notification `cbor:"230,keyasint,omitempty" level:"4"`
+	// Notifications are to follow a Local fencing, for which no dispatch has recorded them. The pointer keeps
+	// Result comparable, which programs rely on.
+	Notifications *[]Notification `cbor:"230,keyasint,omitempty" level:"4"`
 }
 
 // Definition is what a resource was started with, as its history shows it (agents.Definition).
