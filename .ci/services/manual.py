@@ -205,14 +205,14 @@ def on_file(page: str, folder: str) -> None:
     env = {"PATH": f"{TOP}/bin:/usr/sbin:/usr/bin", "HOME": folder, "CIB_file": f"{folder}/cib.xml"}
     start = "cibadmin --empty >cib.xml; crm configure node alpha; crm configure node beta; crm configure property fencing-enabled=false"
     Block(page, start, []).check(shell(start, cwd=folder, env=env))
-    wanted = r"^(?:cat > \w+\.crm|crm configure) <<'END'\n.*?^END\n|^crm (?:-w )?(?:configure|resource|node|status)[^\n]*\n"
+    wanted = r"^(?:cat > \w+\.crm|crm configure) <<'END'\n.*?^END\n|^crm (?:-w )?(?:configure|resource (?!restart)|node (?!fence)|status)[^\n]*\n"
     for block in blocks(page):
         script = "".join(re.findall(wanted, block.commands, re.M | re.S)).replace("crm -w ", "crm ")
+        if re.sub(r"(?m)^#.*\n", "", re.sub(wanted, "", block.commands, flags=re.M | re.S)).strip():
+            block.expected = []  # The output depends on commands that need machines.
         agents = re.findall(r"ocf:(\w+):([\w-]+)", script)
         if "systemd:" in script or not all(os.path.exists(f"/usr/lib/ocf/resource.d/{p}/{kind}") for p, kind in agents):
             script = script.replace("crm configure", "crm -F configure")
-        if not block.commands.splitlines()[-1].startswith("crm "):
-            block.expected = []  # The output is that of a program which only the trial on machines runs.
         block.check(shell(script, cwd=folder, env=env))
     Block(page, "", ["primitive"]).check(shell("crm configure show", env=env))
 
