@@ -290,3 +290,6 @@ CLUSTERS: dict[Setup, dict[str, Case]] = {
     Setup("pacemaker", "disk", nfs=True, pacemaker=True): {
         "over": moving.over, "panic": panic, "back": moving.back, "again": moving.over, "replication": replication},
 }
+
+# A run without arguments has to fit into its minutes, so it leaves these clusters and cases out.
+ON_REQUEST = {"pacemaker", "disk:pause", "watchdog:pause", "watchdog:reboot", "upgrade:back"}

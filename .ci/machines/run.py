@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """The built packages on emulated Debian machines with kernels of their own, through faults; judged from outside.
 
-Needs root, an x86-64 host that does nothing else, and the packages of "make dist". Without a case: all but those
-of the cluster pacemaker, which build on each other and take ten minutes of their own.
+Needs root, an x86-64 host that does nothing else, and the packages of "make dist". Without a case it runs all but
+those of ON_REQUEST in cases.py. The cases of the cluster pacemaker build on each other.
 """
 import argparse
 import fcntl
@@ -16,7 +16,7 @@ import traceback
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from cases import CLUSTERS, Case
+from cases import CLUSTERS, ON_REQUEST, Case
 from cluster import Cluster, Setup
 from counts import COUNTS, Finding
 from machines import Failure, Lab
@@ -53,6 +53,11 @@ class Result:
 
 
 HEADING = f"{'case':<29}{'s':>5}{'writes':>8}{'gap, s':>7}{'lost':>9}{'holders':>9}{'restarts':>9}{'fencings':>9}"
+
+
+def named(chosen: set[str]) -> list[str]:
+    """Returns the cases that are chosen by their own name or by that of their cluster."""
+    return [name for name in NAMES if {name, name.partition(":")[0]} & chosen]
 
 
 def install_tools() -> None:
@@ -163,7 +168,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--folder", default="/var/tmp/quorate-machines", help="for the image, disks and logs; needs 6 GiB and a short path")
     parser.add_argument("--packages", type=Path, default=ROOT / "dist")
-    parser.add_argument("--minutes", type=float, default=35, help="after which cases that are left count as failed")
+    parser.add_argument("--minutes", type=float, default=37, help="after which cases that are left count as failed")
     parser.add_argument("--prepare", action="store_true", help="only make the image and the package of the last release")
     parser.add_argument("--keep", action="store_true", help="after a failure, keep the machines up, and then continue on them")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)
@@ -172,8 +177,7 @@ def main() -> int:
     for wanted in args.cases:
         if not any(wanted in (name, name.partition(":")[0]) for name in NAMES):
             parser.error(f"no case {wanted!r}: there are {', '.join(NAMES)}")
-    chosen = set(args.cases or (setup.name for setup in CLUSTERS if not setup.pacemaker))
-    names = [name for name in NAMES if {name, name.partition(":")[0]} & chosen]
+    names = named(set(args.cases)) or [name for name in NAMES if name not in named(ON_REQUEST)]
     folder = os.path.abspath(args.folder)
     if args.inside:
         return run_cases(names, folder, args.packages, args.minutes, args.keep)
