@@ -55,6 +55,9 @@ func (id Identity) String() string {
 	if id.Certificate != "" {
 		return "certificate:" + id.Certificate
 	}
+	if id.UID == NoUID && id.User != "" {
+		return id.User // of a remote node
+	}
 	return fmt.Sprintf("uid:%d", id.UID)
 }
 
@@ -66,7 +69,7 @@ func NameOf(user, number, login string) string {
 	if login != "" {
 		number += ", logged in as " + login
 	}
-	if user == "" {
+	if user == "" || user == number {
 		return number
 	}
 	return user + " (" + number + ")"

@@ -147,6 +147,7 @@ type ProposeReply struct {
 type TokenRequest struct {
 	Node     string `json:"node,omitempty"`     // the name that the joiner must have; "" = any
 	Lifetime int64  `json:"lifetime,omitempty"` // seconds; 0 = 15 minutes
+	Remote   bool   `json:"remote,omitempty"`   // for a remote node or guest, which needs a name
 }
 
 // TokenReply carries a new join token. It is shown once; the cluster keeps only a hash.
@@ -190,6 +191,9 @@ type JoinRequest struct {
 	Node    string `json:"node"`
 	Links   []Link `json:"links"`
 	Witness bool   `json:"witness,omitempty"`
+	// Remote joins as a remote node or guest. That has no links, and waits for the members at Listen; "" = port 3121 of all addresses.
+	Remote bool   `json:"remote,omitempty"`
+	Listen string `json:"listen,omitempty"`
 }
 
 // MaxEdited is the largest edited configuration of a RunRequest in bytes: it travels to another member in one message.
@@ -367,7 +371,8 @@ type Local struct {
 	RaftID    uint64    `json:"raft_id,omitempty"`
 	Term      uint64    `json:"term,omitempty"`
 	Leader    string    `json:"leader,omitempty"`
-	Role      string    `json:"role,omitempty"` // leader, voter, learner
+	Role      string    `json:"role,omitempty"`  // leader, voter, learner, remote
+	Relay     string    `json:"relay,omitempty"` // on a remote node: the member that answers for it, and whose view the rest is
 	Quorate   bool      `json:"quorate"`
 	// QuorumSince is when Quorate became what it is; zero = not known.
 	QuorumSince time.Time `json:"quorum_since,omitzero"`

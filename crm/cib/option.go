@@ -230,6 +230,13 @@ const BootstrapSet = "cib-bootstrap-options"
 // booted. It is there while node-start-delay is set, and goes with the standby that this asks for.
 const BootedAttribute = "#booted"
 
+// A remote node has these attributes in the document of a decision alone.
+const (
+	VacantAttribute    = "#vacant"    // it is known to run nothing
+	AbsentAttribute    = "#absent"    // no member has reached it since it was lost or stopped
+	ResumableAttribute = "#resumable" // neither: its resources go on while it is not connected
+)
+
 // RunnerSilentAttribute is the transient attribute by which a node reports that its runner does not answer.
 const RunnerSilentAttribute = "#runner-silent"
 

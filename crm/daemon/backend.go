@@ -78,7 +78,10 @@ func (b backend) Local() api.Local {
 		return d.local()
 	}
 	out := api.Local{Version: version.Version, Started: b.p.started.UTC()}
-	if r, err := b.p.paths.removal(); r != nil && err == nil {
+	if r := b.p.currentRemote(); r != nil {
+		id := r.identity()
+		out.Node, out.Cluster, out.Role, out.Waits = id.Node, id.Cluster, "remote", errNoRelay.Message+"; "+errNoRelay.Hint
+	} else if r, err := b.p.paths.removal(); r != nil && err == nil {
 		e := r.problem()
 		out.Waits = e.Message + "; " + e.Hint
 	}
@@ -103,7 +106,12 @@ func (b backend) Init(ctx context.Context, r api.InitRequest) error {
 }
 
 func (b backend) Join(ctx context.Context, r api.JoinRequest) error {
-	return b.p.found(ctx, "cluster-joined", map[string]any{"name": r.Node}, func() error { return joinCluster(ctx, b.p.paths, r) })
+	return b.p.found(ctx, "cluster-joined", map[string]any{"name": r.Node}, func() error {
+		if r.Remote {
+			return b.p.joinAsRemote(ctx, r)
+		}
+		return joinCluster(ctx, b.p.paths, r)
+	})
 }
 
 func (b backend) Stop(ctx context.Context, actor string, all bool) (api.StopReply, error) {

@@ -71,14 +71,21 @@ type process struct {
 	logins  ttlCache[[4]string, struct{}]
 
 	mu     sync.Mutex // guards what follows
-	inst   *instance  // nil while the node is in no cluster
+	part   part       // nil while the node is in no cluster
 	runs   []runner.RunInfo
 	active []runner.ActiveInfo
 	hello  bool
 	early  []agents.Result
 	setup  sync.Mutex // only one init or join at a time
 	begin  chan struct{}
-	up     chan struct{} // closed when inst is set
+	up     chan struct{} // has a value when part was set
+}
+
+// part is what a node process is in its cluster: an *instance for a member, or a *remoteNode.
+type part interface {
+	onHello(runs []runner.RunInfo, active []runner.ActiveInfo)
+	onResult(agents.Result)
+	leave()
 }
 
 // RunNode is the node process. It is started by the runner, with the connection to it and the API socket as
@@ -86,7 +93,7 @@ type process struct {
 func RunNode(ctx context.Context, o Options) error {
 	// Started as /proc/self/exe, it would be "exe" to ps and pgrep. It works under any name.
 	_ = os.WriteFile("/proc/self/comm", []byte(filepath.Base(os.Args[0])), 0)
-	p := &process{paths: PathsOf(o.Root), started: time.Now(), begin: make(chan struct{}, 1), up: make(chan struct{})}
+	p := &process{paths: PathsOf(o.Root), started: time.Now(), begin: make(chan struct{}, 1), up: make(chan struct{}, 1)}
 	var err error
 	if p.cfg, err = LoadConfig(p.paths.ConfigFile()); err != nil {
 		return &ConfigError{err}
@@ -111,7 +118,8 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 	if err != nil {
 		return &ConfigError{err}
 	}
-	srv, err := server.New(server.Config{Backend: backend{p}, Policy: policy, Logger: p.log.Named("api"), Denied: p.denied, Entered: p.entered, Accounts: &p.people})
+	srv, err := server.New(server.Config{Backend: backend{p}, Policy: policy, Logger: p.log.Named("api"), Denied: p.denied, Entered: p.entered, Accounts: &p.people,
+		Relay: p.relay})
 	if err != nil {
 		return err
 	}
@@ -153,7 +161,13 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 	if err != nil {
 		return &ConfigError{err}
 	}
+	remote, err := p.paths.isRemote()
+	if err != nil {
+		return err
+	}
 	switch {
+	case remote:
+		p.begin <- struct{}{}
 	case gone != nil:
 		e := gone.problem()
 		p.log.Warn(e.Message, "next", e.Hint)
@@ -162,13 +176,20 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 	default:
 		p.log.Info("this node is in no cluster: make one with \"crm cluster init\" or join one with \"crm cluster join\"", "version", version.Version)
 	}
-	if gone != nil || !in {
+	if !remote && (gone != nil || !in) {
 		serve()
 	}
 	ended := make(chan error, 1)
 	for {
 		select {
 		case <-p.begin:
+			if remote, _ = p.paths.isRemote(); remote {
+				if err := p.startRemote(ctx, &group, ended); err != nil {
+					return &ConfigError{err}
+				}
+				serve()
+				continue
+			}
 			inst, err := openInstance(p.paths, p.cfg, p.log, p.client, p.started)
 			if errors.Is(err, errDismissed) {
 				return err
@@ -176,23 +197,25 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 			if err != nil {
 				return &ConfigError{err}
 			}
+			inst.relay.server = srv
 			p.adopt(inst)
 			serve()
 			p.log.Info("started", "node", inst.name, "cluster", string(inst.id.Cluster), "version", version.Version)
 			group.Go(func() { ended <- inst.Run(ctx) })
 			group.Go(func() { inst.serveOthers(ctx, srv) })
 		case err := <-ended:
+			inst := p.current()
 			if p.cfg.Watchdog.Device != "" && (errors.Is(err, errLeft) || errors.Is(err, errRemoved)) {
-				p.inst.feedWatchdog(0) // it runs nothing that others could want to start
+				inst.feedWatchdog(0) // it runs nothing that others could want to start
 			}
-			if errors.Is(err, errLeft) {
-				p.inst.alerts.drain()
+			if errors.Is(err, errLeft) && inst != nil {
+				inst.alerts.drain()
 			}
 			if errors.Is(err, errLeft) || errors.Is(err, context.Canceled) {
 				return nil
 			}
 			if errors.Is(err, errRemoved) || errors.Is(err, errDismissed) {
-				kept := p.paths.wasRemoved(removal{Cluster: p.inst.loop.state.ClusterName(), Node: p.inst.name, Noticed: time.Now()})
+				kept := p.paths.wasRemoved(removal{Cluster: inst.loop.state.ClusterName(), Node: inst.name, Noticed: time.Now()})
 				if err = errors.Join(err, kept); errors.Is(err, errRemoved) || kept != nil {
 					return &ConfigError{err}
 				}
@@ -213,32 +236,43 @@ func (p *process) run(ctx context.Context, conn net.Conn, listener net.Listener)
 // leave begins to leave in order; false when there is nothing to leave.
 func (p *process) leave() bool {
 	p.mu.Lock()
-	inst := p.inst
+	part := p.part
 	p.mu.Unlock()
-	if inst == nil {
-		return false
+	if part != nil {
+		part.leave()
 	}
-	inst.log.Info("stopping in order: resources move to other nodes first")
-	inst.loop.post(func() { inst.loop.n.Leave(inst.loop.now(), time.Now()) })
-	return true
+	return part != nil
 }
 
+// current returns the instance; nil = the process is no member.
 func (p *process) current() *instance {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.inst
+	inst, _ := p.part.(*instance)
+	return inst
 }
 
-// adopt makes the instance the present one and hands it what the runner has told so far.
-func (p *process) adopt(inst *instance) {
+// relay is server.Config.Relay.
+func (p *process) relay() server.Relay {
+	if r := p.currentRemote(); r != nil {
+		return r.tools.ask
+	}
+	return nil
+}
+
+// adopt makes a part the present one and hands it what the runner has told so far.
+func (p *process) adopt(part part) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.inst = inst
-	close(p.up)
+	p.part = part
+	select {
+	case p.up <- struct{}{}:
+	default:
+	}
 	if p.hello {
-		inst.onHello(p.runs, p.active)
+		part.onHello(p.runs, p.active)
 		for _, r := range p.early {
-			inst.onResult(r)
+			part.onResult(r)
 		}
 		p.early = nil
 	}
@@ -257,20 +291,20 @@ func (p *process) onHello(list []runner.RunInfo) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.hello, p.runs = true, list
-	if p.inst != nil {
-		p.inst.onHello(list, p.active)
+	if p.part != nil {
+		p.part.onHello(list, p.active)
 	}
 }
 
 func (p *process) onResult(r agents.Result) {
 	p.mu.Lock()
-	inst := p.inst
-	if inst == nil {
+	part := p.part
+	if part == nil {
 		p.early = append(p.early, r)
 	}
 	p.mu.Unlock()
-	if inst != nil {
-		inst.onResult(r)
+	if part != nil {
+		part.onResult(r)
 	}
 }
 
@@ -339,6 +373,9 @@ func (p *process) found(ctx context.Context, event string, data map[string]any, 
 	if inst := p.current(); inst != nil {
 		return alreadyMember(inst.name)
 	}
+	if r := p.currentRemote(); r != nil && (inContainer() || len(r.tools.connections()) > 0) {
+		return &server.StateError{Message: "this machine is a remote node, and a member is connected to it", Hint: "stop its connection first: crm resource stop " + r.identity().Node}
+	}
 	in, err := p.paths.configured()
 	if err != nil {
 		return err
@@ -356,8 +393,18 @@ func (p *process) found(ctx context.Context, event string, data map[string]any, 
 	if err := make(); err != nil {
 		return err
 	}
+	if member, _ := p.paths.configured(); member { // it may have been a remote node
+		p.stopRemote()
+		if err := os.RemoveAll(p.paths.remoteDir()); err != nil {
+			return err
+		}
+	}
 	if err := p.client.Note(event, data); err != nil {
 		p.log.Error("audit log", "event", event, "error", err)
+	}
+	select {
+	case <-p.up: // of an earlier part
+	default:
 	}
 	p.begin <- struct{}{}
 	select {

@@ -198,6 +198,7 @@ type joinInfo struct {
 	Witness bool           `cbor:"2,keyasint,omitempty"`
 	Feature uint32         `cbor:"3,keyasint"`
 	Wall    int64          `cbor:"4,keyasint,omitempty"` // milliseconds since 1970, by the joiner's clock
+	Remote  bool           `cbor:"5,keyasint,omitempty"` // it asks to be a remote node
 }
 
 // joinReply is what a joiner gets. With it the node can reach the others; the document follows over raft.
@@ -380,6 +381,9 @@ func (j joins) Join(ctx context.Context, source netip.AddrPort, req *stream.Join
 	if err := cbor.Unmarshal(req.Info, &info); err != nil {
 		return nil, fmt.Errorf("what the joiner says of itself: %w", err)
 	}
+	if info.Remote {
+		return j.joinRemote(ctx, source, &command.MemberAdd{Name: string(req.Node), Key: spki, Token: hex.EncodeToString(req.TokenID[:]), Feature: info.Feature, Remote: true})
+	}
 	if err := checkJoinClock(string(req.Node), time.UnixMilli(info.Wall), now); err != nil {
 		return nil, err
 	}
@@ -500,6 +504,9 @@ func (d *instance) issueToken(ctx context.Context, r api.TokenRequest, actor str
 	if err != nil {
 		return api.TokenReply{}, err
 	}
+	if r.Remote && r.Node == "" {
+		return api.TokenReply{}, &server.StateError{Message: "a token for a remote node needs its name", Hint: "crm cluster token create --remote NAME"}
+	}
 	if r.Node != "" {
 		if err := checkNodeName(r.Node); err != nil {
 			return api.TokenReply{}, err
@@ -522,7 +529,7 @@ func (d *instance) issueToken(ctx context.Context, r api.TokenRequest, actor str
 		return api.TokenReply{}, &server.StateError{Message: err.Error()}
 	}
 	_, out, err := d.loop.Propose(ctx, &command.Entry{Kind: command.KindTokenAdd, Actor: actor, TokenAdd: &command.Token{
-		ID: hex.EncodeToString(rec.ID[:]), Node: r.Node, Hash: rec.StoredKey[:], Expires: rec.Expires.Unix(), Actor: actor}})
+		ID: hex.EncodeToString(rec.ID[:]), Node: r.Node, Hash: rec.StoredKey[:], Expires: rec.Expires.Unix(), Actor: actor, Remote: r.Remote}})
 	if err == nil {
 		err = out.Err
 	}

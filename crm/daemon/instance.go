@@ -58,6 +58,7 @@ type instance struct {
 	ables     *unrunnable
 	rounds    chan struct{} // asks for a round of the authority
 
+	relay     *relay
 	manualOps *manualOps
 	deferred  *deferrals
 	alerts    *alerts
@@ -212,6 +213,8 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.deferred = newDeferrals(d.net.all)
 	d.loop.onDeferred = d.deferred.set
 	d.relayNotifications()
+	d.relay = newRelay(d)
+	d.loop.equip = func(req *agents.Request) error { return p.equipContainer(req, cfg.ToolDir) }
 	peer.Handle(d.peers, peer.MaxNotice, func(_ context.Context, _ membership.NodeID, n *deferredNotice) {
 		d.deferred.take(n, time.Now())
 	}, peer.KindDeferred)
@@ -254,6 +257,7 @@ func (d *instance) Run(ctx context.Context) error {
 	defer cancel()
 	var group sync.WaitGroup
 	errs := make(chan error, 2)
+	d.relay.ctx = ctx
 	group.Go(func() { errs <- d.net.Run(ctx) })
 	group.Go(func() { errs <- d.loop.Run(ctx) })
 	group.Go(func() { d.runRounds(ctx) })
@@ -276,6 +280,7 @@ func (d *instance) Run(ctx context.Context) error {
 	err := <-errs
 	cancel()
 	group.Wait()
+	d.relay.group.Wait()
 	if second := <-errs; err == nil {
 		err = second
 	}
@@ -469,16 +474,27 @@ func (d *instance) note(event string, data map[string]any) {
 	d.copies.Wake()
 }
 
-// onHello takes over the runs of an earlier node process, and what may be active from before.
-func (d *instance) onHello(list []runner.RunInfo, active []runner.ActiveInfo) {
-	var known []executor.Running
+// adoptable lists the runs of an earlier node process for the executor.
+func adoptable(list []runner.RunInfo) (known []executor.Running) {
 	for _, r := range list {
 		if strings.HasPrefix(r.ID, alertPrefix) {
-			continue // of an earlier process; its result is acknowledged when it comes
+			continue // its result is acknowledged when it comes
 		}
 		known = append(known, executor.Running{ID: r.ID, Resource: r.Resource, Operation: r.Operation, Interval: r.Interval,
 			Timeout: r.Timeout, Age: r.Age, Finished: r.Finished})
 	}
+	return known
+}
+
+// leave begins to leave in order.
+func (d *instance) leave() {
+	d.log.Info("stopping in order: resources move to other nodes first")
+	d.loop.post(func() { d.loop.n.Leave(d.loop.now(), time.Now()) })
+}
+
+// onHello takes over the runs of an earlier node process, and what may be active from before.
+func (d *instance) onHello(list []runner.RunInfo, active []runner.ActiveInfo) {
+	known := adoptable(list)
 	found := make([]node.Found, len(active))
 	for i, a := range active {
 		found[i] = node.Found(a)

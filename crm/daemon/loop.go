@@ -77,6 +77,8 @@ type loop struct {
 	byHand       func(agents.Result)       // takes the result of an operation by hand; must not block
 	onDecision   func(controller.DecisionRecord)
 	onPeerNotice func(node.PeerNotice)
+	onRemote     func(*node.Output)                      // takes what concerns remote nodes; must not block
+	equip        func(*agents.Request) error             // completes the request for a container
 	onAlerts     func(*cib.Configuration, []alert.Event) // must not block
 	onStart      func(*agents.Request)
 	spared       func(*agents.Request) bool                    // whether it is not to be carried out now
@@ -297,6 +299,9 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 				l.onPeerNotice(n)
 			}
 		}
+		if l.onRemote != nil {
+			l.onRemote(&out)
+		}
 		for _, r := range out.Routes {
 			l.net.Route(r)
 		}
@@ -352,7 +357,7 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 				l.n.RunFinished(l.now(), time.Now(), agents.Refused(req, agents.StatusError, agents.RCGeneric, "not run: this node is cut off for a drill, and those whom it does not hear are well"))
 				continue
 			}
-			if err := l.run.Start(req); err != nil {
+			if err := l.startRun(req); err != nil {
 				l.n.RunFinished(l.now(), time.Now(), agents.Refused(req, agents.StatusError, agents.RCGeneric, err.Error()))
 			}
 		}
@@ -407,6 +412,15 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		}
 	}
 	return nil
+}
+
+func (l *loop) startRun(req agents.Request) error {
+	if l.equip != nil {
+		if err := l.equip(&req); err != nil {
+			return err
+		}
+	}
+	return l.run.Start(req)
 }
 
 // attachSecrets adds the stored secrets that the parameters of a request refer to. The runner opens them.

@@ -259,7 +259,7 @@ func nodeEnvironment(o Options) []string {
 	if o.Root != "" {
 		env = append(env, "QUORATE_ROOT="+o.Root)
 	}
-	for _, name := range []string{"GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK"} {
+	for _, name := range []string{"GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK", containerVariable} {
 		if v, ok := os.LookupEnv(name); ok {
 			env = append(env, name+"="+v)
 		}
@@ -270,6 +270,9 @@ func nodeEnvironment(o Options) []string {
 // nodeUser is the user that the node process runs as; nil = as this process, which is so without root.
 func nodeUser(cfg *Config) (*subprocess.Credential, error) {
 	name := cfg.User
+	if inContainer() {
+		return nil, nil // an image has no such user, and this process has no network
+	}
 	if os.Geteuid() != 0 {
 		if self, err := user.Current(); name != "" && (err != nil || self.Username != name) {
 			return nil, fmt.Errorf("the node process cannot run as %s: quorated was not started by root", name)

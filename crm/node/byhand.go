@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents/executor"
+	"github.com/quorate/quorate/crm/node/operation"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )
@@ -57,7 +58,9 @@ func (n *Node) RunByHand(now membership.Instant, wall time.Time, s *command.Stat
 	}):
 		return "", ErrUnderWay
 	}
-	id, err := n.exec.Hand(now, n.start(executor.Key{}, 0, p).Request, h)
+	req := operation.Start(p, executor.Key{}, 0, n.cfg.Incarnation, n.defs.own(n.con.state, p)).Request
+	req.Node = n.cfg.Name
+	id, err := n.exec.Hand(now, req, h)
 	if err == nil {
 		n.note(Info, "operation by hand", "resource", p.Resource, "operation", p.Task)
 	}

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/agents/executor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -22,16 +20,6 @@ type definitions struct {
 type ownParams struct {
 	task  string
 	names []string
-}
-
-// ran is what the history is to say of the definition of a resource that was found or made active. Monitors that recur are compared
-// with what they were asked to do.
-func ran(r *executor.Result) *command.Definition {
-	d := r.Result.Ran
-	if d == nil || r.Interval > 0 || !slices.Contains([]agents.Operation{agents.OpMonitor, agents.OpStart, agents.OpMigrateFrom, agents.OpReload, agents.OpReloadAgent}, r.Operation) {
-		return nil
-	}
-	return &command.Definition{Class: d.Agent.Class, Provider: d.Agent.Provider, Type: d.Agent.Type, Digest: d.Digest, ForceRestart: d.ForceRestart, RestartDigest: d.RestartDigest}
 }
 
 // own names the parameters of an action that the operation has of its own.

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/base/mutant"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/node/operation"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"
@@ -187,7 +188,7 @@ func (f *fencer) parsed(but func(*verify.FenceDevice) bool) []fencing.Device {
 		device, _ := fencing.ParseDevice(d.ID, d.Params, can) // the shell tells of problems when they are written
 		device.Unfences = device.Unfences || d.Provides
 		device.Unguarded = command.Unguarded(f.n.con.state, d.Agent.Type)
-		device.Version = d.Agent.String() + " " + paramsDigest(d.Params)
+		device.Version = d.Agent.String() + " " + operation.Digest(d.Params)
 		list = append(list, device)
 	}
 	if w := watchdogDevice(f.n.con.state); w != nil {

@@ -31,6 +31,7 @@ import (
 	"github.com/quorate/quorate/crm/node/alert"
 	"github.com/quorate/quorate/crm/node/attribute"
 	"github.com/quorate/quorate/crm/node/controller"
+	"github.com/quorate/quorate/crm/node/remote"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"
@@ -103,6 +104,9 @@ type Output struct {
 	Routes []Route
 	// PeerNotices go to other members, which give them to PeerNotice.
 	PeerNotices []PeerNotice
+	// Remote is what is to be done with the streams to remote nodes, and RemoteQueries go to other members, which give them to RemoteQuery.
+	Remote        []remote.Command
+	RemoteQueries []RemoteQuery
 
 	Start  []agents.Request
 	Cancel []string
@@ -184,6 +188,7 @@ type Node struct {
 	keep   keeping
 	runner runnerWatch
 	leases ticketLeases
+	relay  *remote.Relay
 
 	now  membership.Instant
 	wall time.Time
@@ -272,6 +277,7 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 	n.self.init(n)
 	n.own.init(n)
 	n.leases.n = n
+	n.relay = remote.NewRelay(cfg.Name, relayMember{n})
 	n.runner = runnerWatch{n: n, answered: now, next: now}
 	return n, nil
 }
@@ -335,7 +341,7 @@ func (n *Node) NextTick() membership.Instant {
 		next = min(next, t)
 	}
 	next = min(next, n.mem.nextTick(), n.fences.nextTick(), n.votes.nextTick(), n.self.nextTick(), n.nextExam())
-	next = min(next, n.own.nextTick(), n.runner.nextTick())
+	next = min(next, n.own.nextTick(), n.runner.nextTick(), n.relay.NextTick())
 	if n.free() || !n.member.Alone() { // else it waits for the answer
 		next = min(next, membership.Instant(n.member.Deadline()))
 	}
@@ -444,7 +450,7 @@ func (n *Node) Ready() Output {
 // HasReady reports whether Ready has something to give.
 func (n *Node) HasReady() bool {
 	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Messages)+len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
-		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.PeerNotices)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
+		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.PeerNotices)+len(n.out.Remote)+len(n.out.RemoteQueries)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
 		n.mem.core.HasReady() || n.learnersReady() || n.out.BacklogChanged || n.out.PingRunner || n.out.Disarm
 }
 
@@ -517,6 +523,9 @@ func (n *Node) work() {
 			n.note(Info, "done without quorum", "resource", p.Resource, "operation", p.Task)
 		}
 		n.do(p)
+	}
+	if n.relay.Busy() {
+		n.relay.Work(n.relayWorld())
 	}
 	n.sendPeerNotices()
 	n.mem.leaderCheck()
@@ -591,6 +600,3 @@ const lookAgain, lookAtLast = 100 * time.Millisecond, time.Second
 
 // ownRuns is set in the transition of what a node decided by itself; no leader counts so far.
 const ownRuns = 1 << 62
-
-// maxKeptOutput bounds what the history keeps of what a failed agent wrote, in bytes: its last lines.
-const maxKeptOutput = 1024

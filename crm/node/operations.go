@@ -1,17 +1,14 @@
 package node
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/executor"
-	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/node/operation"
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/crm/transition"
 	"github.com/quorate/quorate/membership"
 )
 
@@ -104,7 +101,7 @@ func (n *Node) do(p command.Pending) {
 		n.fences.do(p)
 		return
 	}
-	key := executor.Key{Term: p.ID.Term, Transition: p.ID.Transition, Action: uint64(p.ID.Action)}
+	key := operation.KeyOf(p.ID)
 	if p.ID.Term == 0 {
 		// Decided by this node itself while alone: numbered as of the newest term seen, after everything, and unlike what an earlier
 		// process did alone, of which the runner may still have the results.
@@ -112,72 +109,20 @@ func (n *Node) do(p command.Pending) {
 		n.acted = n.acted || n.member.Alone()
 		key = executor.Key{Term: n.con.state.Term, Transition: ownRuns | uint64(n.cfg.Incarnation)>>2, Action: n.solo}
 	}
+	if p.IsConnection() {
+		n.relay.Do(n.relayWorld(), p)
+		return
+	}
 	n.runs[key] = p.ID
 	index := max(p.Index, n.con.state.Index)
 	if p.Task == "cancel" {
-		op := p.Attributes["CRM_meta_operation"]
-		if op == "" {
-			op = "monitor"
-		}
-		n.exec.Cancel(n.now, executor.CancelStart{Key: key, Index: index, Incarnation: n.cfg.Incarnation, Resource: p.Resource,
-			Operation: agents.Operation(op), Interval: time.Duration(p.IntervalMS) * time.Millisecond})
+		n.exec.Cancel(n.now, operation.Cancel(&p, key, index, n.cfg.Incarnation))
 		return
 	}
 	if p.Class == agents.ClassFence && n.fenceDevice(key, &p) {
 		return
 	}
-	if cib.IsConnectionAgent(p.Class, p.Provider, p.Type) {
-		n.refuseConnection(key, &p)
-		return
-	}
-	n.exec.Do(n.now, n.start(key, index, &p))
-}
-
-// refuseConnection answers an operation of the connection to a remote node. None is ever active, and its agent only describes parameters.
-func (n *Node) refuseConnection(key executor.Key, p *command.Pending) {
-	r := command.Result{LastChange: n.wall.Unix()}
-	if p.Task != "stop" {
-		r.RC, r.Status, r.ExitReason = int(agents.RCNotInstalled), command.StatusNotInstalled, command.NoConnections
-	}
-	delete(n.runs, key)
-	n.local = append(n.local, localResult{p.ID, r})
-}
-
-// start builds the executor's form of a pending operation.
-func (n *Node) start(key executor.Key, index uint64, p *command.Pending) executor.Start {
-	params, meta, feature := agents.SplitAttributes(p.Attributes)
-	s := executor.Start{
-		Key: key, Index: index, Incarnation: n.cfg.Incarnation,
-		Request: agents.Request{
-			Resource: p.Resource, Agent: agents.Ref{Class: p.Class, Provider: p.Provider, Type: p.Type},
-			Operation: agents.Operation(p.Task), Interval: time.Duration(p.IntervalMS) * time.Millisecond,
-			Timeout: time.Duration(p.TimeoutMS) * time.Millisecond,
-			Params:  params, Meta: meta, FeatureSet: feature, Node: n.cfg.Name,
-			Digest: p.Digest(), Own: n.defs.own(n.con.state, p),
-		},
-		Digest: paramsDigest(params),
-	}
-	if ms, ok := meta["start_delay"]; ok {
-		var v int64
-		if _, err := fmt.Sscanf(ms, "%d", &v); err == nil && v > 0 {
-			s.Delay = time.Duration(v) * time.Millisecond
-		}
-	}
-	return s
-}
-
-func paramsDigest(params map[string]string) string {
-	attrs := make([]transition.Attr, 0, len(params))
-	for name, value := range params {
-		attrs = append(attrs, transition.Attr{Name: name, Value: value})
-	}
-	slices.SortFunc(attrs, func(a, b transition.Attr) int {
-		if a.Name < b.Name {
-			return -1
-		}
-		return 1
-	})
-	return transition.Digest(attrs)
+	n.exec.Do(n.now, operation.Start(&p, key, index, n.cfg.Incarnation, n.defs.own(n.con.state, &p)))
 }
 
 // fenceDevice handles operations of fence devices, which are no services: to start one is to check that it
@@ -236,41 +181,19 @@ func (n *Node) executorOutput() {
 	}
 }
 
-// keptOutput is the end of what an agent wrote; nothing of one that went well.
-func keptOutput(r *agents.Result) string {
-	if r.Status == agents.StatusDone && (r.RC == agents.RCOK || r.RC == agents.RCNotRunning || r.RC == agents.RCRunningPromoted) {
-		return ""
-	}
-	text := strings.TrimSpace(r.Output)
-	if len(text) > maxKeptOutput {
-		text = strings.ToValidUTF8(text[len(text)-maxKeptOutput:], "")
-	}
-	return text
-}
-
 func (n *Node) result(r *executor.Result) {
-	res := command.Result{
-		RC: int(r.Result.RC), Status: int(r.Result.Status), ExitReason: r.Result.Reason,
-		LastChange: r.Result.Finished.Unix(), ExecMS: r.Result.ExecTime.Milliseconds(), QueueMS: r.Result.QueueTime.Milliseconds(),
-		Output: keptOutput(&r.Result),
-	}
-	if r.Result.Finished.IsZero() {
-		res.LastChange = n.wall.Unix()
-	}
+	res := operation.Result(r, n.wall)
 	if !r.First {
-		n.member.Changed(command.RecurringKey{Resource: r.Resource, Task: string(r.Operation), IntervalMS: r.Interval.Milliseconds()}, res)
+		n.member.Changed(*res.Recurring, res)
 		return
 	}
 	id, ok := n.runs[r.Key]
 	if !ok {
-		id = command.ActionID{Term: r.Key.Term, Transition: r.Key.Transition, Action: int(r.Key.Action)}
-		res.Ran = ran(r)
-		n.late = append(n.late, lateResult{r.Result.ID, id, res})
+		n.late = append(n.late, lateResult{r.Result.ID, res.ID, res})
 		n.handIn()
 		return
 	}
 	delete(n.runs, r.Key)
-	res.Ran = ran(r)
 	n.member.Finished(id, res)
 	n.unacked[r.Result.ID] = id
 }

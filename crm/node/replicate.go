@@ -102,7 +102,7 @@ func (n *Node) Propose(now membership.Instant, wall time.Time, e *command.Entry)
 		return replica.RequestID{}, err
 	}
 	if e.Config != nil {
-		if err := verify.CheckChanges(n.con.state.Document, e.Config.Changes); err != nil {
+		if err := verify.CheckChanges(n.con.state.Document, e.Config.Changes, n.con.state.Feature >= command.Level4); err != nil {
 			return replica.RequestID{}, err
 		}
 	}

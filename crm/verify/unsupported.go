@@ -17,11 +17,16 @@ type unsupported struct {
 
 // Unsupported refuses what a change adds to a live cluster that cannot run there. What before has already stays, so that a stored
 // configuration can still be edited; nil = all of after is new. Problems leaves this out, since files and simulations take such resources.
-func Unsupported(before, after *cib.Document) (problems []cib.Problem) {
-	found := findUnsupported(after)
+func Unsupported(before, after *cib.Document) []cib.Problem {
+	return added(before, after, findUnsupported)
+}
+
+// added returns the problems of one document that the one before it does not have.
+func added(before, after *cib.Document, find func(*cib.Document) []unsupported) (problems []cib.Problem) {
+	found := find(after)
 	known := map[string]bool{}
 	if len(found) > 0 && before != nil {
-		for _, u := range findUnsupported(before) {
+		for _, u := range find(before) {
 			known[u.key] = true
 		}
 	}
@@ -54,18 +59,26 @@ func CheckNew(doc *cib.Document) error {
 	return refusal(Unsupported(nil, doc))
 }
 
-// CheckChanges returns an *UnsupportedError for changes of the document of a live cluster that add what cannot run. Changes that do not apply
-// are left to who applies them.
-func CheckChanges(doc *cib.Document, changes []cib.Change) error {
+// CheckChanges returns an *UnsupportedError for changes of the document of a live cluster that add what cannot run. remoteNodes says that
+// all members can run those. Changes that do not apply are left to who applies them.
+func CheckChanges(doc *cib.Document, changes []cib.Change, remoteNodes bool) error {
 	if !slices.ContainsFunc(changes, func(c cib.Change) bool {
-		return c.Object != nil && c.Object.Resource != nil && suspect(c.Object.Resource)
+		return c.Object != nil && (c.Object.Resource != nil && suspect(c.Object.Resource) || c.Object.Constraint != nil && hasPrimitive(doc, c.Object.Constraint.Resource))
 	}) {
 		return nil
 	}
-	if after, err := cib.Apply(doc, changes); err == nil {
-		return refusal(Unsupported(doc, after))
+	after, err := cib.Apply(doc, changes)
+	if err != nil {
+		return nil
 	}
-	return nil
+	problems := Unsupported(doc, after)
+	if !remoteNodes {
+		for _, p := range added(doc, after, findRemoteNodes) {
+			p.Text, p.Hint = p.Text+" cannot run before the upgrade of all members is finished", "crm cluster upgrade status"
+			problems = append(problems, p)
+		}
+	}
+	return refusal(problems)
 }
 
 func refusal(problems []cib.Problem) error {
@@ -88,37 +101,65 @@ func isConnection(r *cib.Resource) bool { return cib.IsConnectionAgent(r.Class, 
 
 func isLockManager(r *cib.Resource) bool { return r.Class == "ocf" && r.Type == "controld" }
 
+// hasPrimitive reports whether id is that of a bundle with a primitive.
+func hasPrimitive(doc *cib.Document, id string) bool {
+	return id != "" && slices.ContainsFunc(doc.Config.Resources, func(r *cib.Resource) bool { return r.Kind == cib.Bundle && r.ID == id && len(r.Members) > 0 })
+}
+
+func about(r *cib.Resource, key, hint, text string) unsupported {
+	return unsupported{key, problem(cib.Error, r.Pos, fmt.Sprintf("%s %s", r.Kind, r.ID), hint, "%s", text)}
+}
+
 func findUnsupported(doc *cib.Document) (found []unsupported) {
 	templates := templatesOf(doc)
-	var walk func(r *cib.Resource)
-	walk = func(r *cib.Resource) {
-		add := func(key, hint, text string) {
-			found = append(found, unsupported{key, problem(cib.Error, r.Pos, fmt.Sprintf("%s %s", r.Kind, r.ID), hint, "%s", text)})
+	remote := map[string]bool{}
+	cib.EachResource(&doc.Config, func(r, parent *cib.Resource) {
+		if guest, _ := cib.Value(r.Meta, guestAttribute); guest != "" {
+			remote[guest] = true
 		}
-		agent := cmp.Or(templates[r.Template], r)
+		switch agent := cmp.Or(templates[r.Template], r); {
+		case r.Kind != cib.Primitive:
+		case isLockManager(agent):
+			found = append(found, about(r, "controld "+r.ID, "mount the file system on one node at a time (LVM-activate with system_id, and Filesystem), and share it by NFS",
+				"controld cannot run in this cluster: DLM, which GFS2 and OCFS2 need, works with corosync only"))
+		case isConnection(agent) && (agent != r || parent != nil && parent.Kind != cib.Group):
+			found = append(found, about(r, "connection "+r.ID, "write it as a primitive of the type ocf:pacemaker:remote",
+				"the connection to a remote node cannot come from a template, or be part of a clone or a bundle"))
+		case isConnection(agent):
+			remote[r.ID] = true
+		}
+	})
+	for i := range doc.Config.Constraints {
+		k := &doc.Config.Constraints[i]
+		if k.Kind == cib.Location && remote[k.Node] && !strings.HasPrefix(k.Score, "-") && hasPrimitive(doc, k.Resource) {
+			found = append(found, unsupported{"bundle " + k.Resource + " " + k.Node, problem(cib.Error, k.Pos, "constraint "+k.ID,
+				"place it on members, or leave the primitive out and let the image start the service",
+				"a bundle with a primitive cannot run on a remote node or guest, such as %s", k.Node)})
+		}
+	}
+	return found
+}
+
+// RemoteNodes lists the resources that are or imply nodes which are no members. The text of each problem says which kind it is, and its hint
+// how it comes from Pacemaker to this cluster.
+func RemoteNodes(doc *cib.Document) []cib.Problem { return added(nil, doc, findRemoteNodes) }
+
+func findRemoteNodes(doc *cib.Document) (found []unsupported) {
+	const join = `, install Quorate on it in place of pacemaker-remote, let it join with "crm cluster join --remote", and `
+	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+		guest, _ := cib.Value(r.Meta, guestAttribute)
 		switch {
 		case r.Kind == cib.Bundle && len(r.Members) > 0:
-			add("bundle "+r.ID, "leave the primitive out and let the image start the service, or use the agent ocf:heartbeat:podman or docker",
-				"a bundle with a primitive cannot run in this cluster")
+			found = append(found, about(r, "bundle "+r.ID, "stop and remove it before the move, and add it unchanged afterwards: its image needs no change",
+				"a bundle with a primitive"))
 		case r.Kind != cib.Primitive:
-		case isConnection(agent):
-			add("remote "+r.ID, `make the machine a member with "crm cluster join"; with voter = "no" it has no vote`,
-				"remote nodes cannot run in this cluster")
-		case isLockManager(agent):
-			add("controld "+r.ID, "mount the file system on one node at a time (LVM-activate with system_id, and Filesystem), and share it by NFS",
-				"controld cannot run in this cluster: DLM, which GFS2 and OCFS2 need, works with corosync only")
-		default:
-			if guest, _ := cib.Value(r.Meta, guestAttribute); guest != "" {
-				add("guest "+guest, `leave remote-node out, and make the machine a member with "crm cluster join" if it is to run resources`,
-					"guest nodes cannot run in this cluster")
-			}
+		case isConnection(r):
+			found = append(found, about(r, "remote "+r.ID, "move its resources away and remove the connection; after the move"+join+"add the connection unchanged",
+				"a remote node"))
+		case guest != "":
+			found = append(found, about(r, "guest "+guest, "move its resources away and take remote-node out; after the move"+join+"put remote-node back",
+				"a guest node"))
 		}
-		for _, m := range r.Members {
-			walk(m)
-		}
-	}
-	for _, r := range doc.Config.Resources {
-		walk(r)
-	}
+	})
 	return found
 }

@@ -12,7 +12,9 @@ import (
 func TestCheckChanges(t *testing.T) {
 	t.Parallel()
 	read := func(resources string) *cib.Document {
-		doc, _, err := cibxml.Read([]byte(`<cib validate-with="pacemaker-3.9"><configuration><resources>` + resources + `</resources></configuration></cib>`))
+		resources, constraints, _ := strings.Cut(resources, "|")
+		doc, _, err := cibxml.Read([]byte(`<cib validate-with="pacemaker-3.9"><configuration><resources>` + resources + `</resources><constraints>` +
+			constraints + `</constraints></configuration></cib>`))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -29,27 +31,35 @@ func TestCheckChanges(t *testing.T) {
 		return `<template id="t" class="ocf" provider="pacemaker" type="` + agent + `"/>`
 	}
 	bundle := func(inner string) string { return `<bundle id="b"><podman image="i"/>` + inner + `</bundle>` }
-	for _, c := range []struct{ name, before, after, want string }{
-		{"remote", "", remote, "remote nodes"},
-		{"guest in a group", dummy, `<group id="x">` + dummy + guest + `</group>`, "guest nodes"},
-		{"controld in a clone", "", `<clone id="c"><primitive id="dlm" class="ocf" provider="pacemaker" type="controld"/></clone>`, "NFS"},
-		{"primitive for a bundle", bundle(""), bundle(dummy), "a bundle with a primitive"},
-		{"use of a template", template("remote"), template("remote") + user, "primitive u"},
-		{"change of a template", template("Dummy") + user, template("remote") + user, "primitive u"},
-		{"second one beside a stored one", remote, remote + strings.Replace(remote, `"r"`, `"r2"`, 1), "primitive r2"},
-		{"bundle alone", "", bundle(""), ""},
-		{"edit of a stored one", remote, strings.Replace(remote, "/>", ` description="x"/>`, 1) + dummy, ""},
-		{"rename of a stored guest", guest, strings.Replace(guest, `"vm"`, `"vm2"`, 1), ""},
-		{"removal", remote + guest, "", ""},
+	const placed = `|<rsc_location id="l" rsc="b" node="r" score="100"/>`
+	for _, c := range []struct {
+		name, before, after, want string
+		upgrading                 bool
+	}{
+		{"remote", "", remote, "", false},
+		{"guest and bundle", "", guest + bundle(dummy), "", false},
+		{"remote during an upgrade", "", remote, "a remote node cannot run before", true},
+		{"guest in a group", dummy, `<group id="x">` + dummy + guest + `</group>`, "a guest node", true},
+		{"primitive for a bundle", bundle(""), bundle(dummy), "a bundle with a primitive", true},
+		{"second one beside a stored one", remote, remote + strings.Replace(remote, `"r"`, `"r2"`, 1), "primitive r2", true},
+		{"bundle alone", "", bundle(""), "", true},
+		{"edit of a stored one", remote, strings.Replace(remote, "/>", ` description="x"/>`, 1) + dummy, "", true},
+		{"rename of a stored guest", guest, strings.Replace(guest, `"vm"`, `"vm2"`, 1), "", true},
+		{"removal", remote + guest, "", "", true},
+		{"controld in a clone", "", `<clone id="c"><primitive id="dlm" class="ocf" provider="pacemaker" type="controld"/></clone>`, "NFS", false},
+		{"use of a template", template("remote"), template("remote") + user, "primitive u", false},
+		{"change of a template", template("Dummy") + user, template("remote") + user, "primitive u", false},
+		{"bundle on a remote node", remote + bundle(dummy), remote + bundle(dummy) + placed, "cannot run on a remote node", false},
+		{"bundle without a primitive there", remote + bundle(""), remote + bundle("") + placed, "", false},
 	} {
 		before, after := read(c.before), read(c.after)
-		err := CheckChanges(before, cib.Diff(before, after))
+		err := CheckChanges(before, cib.Diff(before, after), !c.upgrading)
 		var refused *UnsupportedError
 		if c.want == "" && err != nil || c.want != "" && (!errors.As(err, &refused) || len(refused.Problems) != 1 || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: CheckChanges() = %v, want %q", c.name, err, c.want)
 		}
-		if c.want != "" && CheckNew(after) == nil {
-			t.Errorf("%s: CheckNew() = nil, want a refusal", c.name)
+		if refused := CheckNew(after) != nil; refused != (c.want != "" && !c.upgrading) {
+			t.Errorf("%s: CheckNew() refuses: %v", c.name, refused)
 		}
 	}
 }

@@ -75,6 +75,10 @@ func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) 
 		p.Hint = stayRemedy + ", or remove the resource first"
 		f.problem(Blocks, p)
 	}
+	for _, p := range verify.RemoteNodes(doc) {
+		p.Text += " cannot be taken over while it runs"
+		f.problem(Blocks, p)
+	}
 	if p := cib.CheckSize(doc); p != nil {
 		f.problem(Blocks, *p)
 		return f

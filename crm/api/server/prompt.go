@@ -52,7 +52,7 @@ func (s *Server) confirmationOf(r *http.Request) Confirmation {
 		return Unconfirmed
 	case !Prompt(r.Context()):
 		return Confirmed
-	case q.Get("part") != "configuration", q.Get("resource") == "" && q.Get("node") == s.cfg.Backend.Node():
+	case q.Get("part") != "configuration", q.Get("resource") == "" && q.Get("node") == s.callerNode(r.Context()):
 		return IfPrompt
 	}
 	return Confirmed

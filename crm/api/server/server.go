@@ -81,6 +81,8 @@ type Config struct {
 	Entered func(id acl.Identity)
 	// Accounts knows users and groups; nil = those in the files of this machine.
 	Accounts *accounts.Directory
+	// Relay returns how members are asked while this machine is a remote node, and otherwise nil. It may be nil itself.
+	Relay func() Relay
 }
 
 // Server answers requests on one listener.
@@ -240,6 +242,9 @@ func (s *Server) authorize(e api.Endpoint, h handler) http.Handler {
 			return
 		}
 		id := identity()
+		if s.relayed(w, r, id, e) {
+			return
+		}
 		if !s.cfg.Policy.Admin(id) {
 			s.catchUp(r.Context())
 		}
@@ -568,7 +573,7 @@ func (s *Server) propose(w http.ResponseWriter, r *http.Request, id acl.Identity
 		return err
 	}
 	if len(e.Attributes) == 1 && e.Attributes[0].Node == "" && r.URL.Query().Get("node") == "own" {
-		e.Attributes[0].Node = s.cfg.Backend.Node()
+		e.Attributes[0].Node = s.callerNode(r.Context())
 	}
 	if index, same := s.needless(r, id, e); same {
 		return write(w, r, api.ProposeReply{Index: index})
@@ -605,7 +610,8 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 	if _, all := p.Authorize(id, acl.ConfigRead, nil, nil); all != nil && e.Config != nil && p.Reads(id) {
 		err = restore(p, id, st, e.Config)
 	}
-	if err == nil {
+	own := reportsForItself(st, remoteCaller(ctx), e)
+	if err == nil && !own {
 		err = st.Authorize(p, id, e)
 	}
 	if err == nil {
@@ -632,7 +638,7 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 		return 0, s.denied(err, api.PathPropose)
 	case err != nil:
 		return 0, &RefusedError{err}
-	case st.Feature < command.Level2:
+	case st.Feature < command.Level2 || own:
 		e.Who = nil
 	}
 	// What a node says of its watchdog decides whether its services start elsewhere, and what it says of agents, what they wait for.

@@ -25,6 +25,7 @@ const (
 	KindRequest      Kind = 12  // a request for something that only the receiver has, or its answer
 	KindNext         Kind = 13  // the CA that the cluster will have if it agrees, for a voter
 	KindNotify       Kind = 100 // a notification for an instance from a node without quorum, or its answer
+	KindRemoteQuery  Kind = 210 // whether the receiver reaches a remote node, or its answer
 )
 
 var kindNames = map[Kind]string{
@@ -32,6 +33,7 @@ var kindNames = map[Kind]string{
 	KindCertificates: "certificates", KindRun: "operation by hand", KindRan: "result of an operation by hand",
 	KindDeferred: "what the leader does not begin yet", KindMessage: "messages for clients", KindTaken: "messages were taken",
 	KindClients: "clients", KindNotify: "notification without quorum", KindRequest: "question or answer about decisions, links",
+	KindRemoteQuery: "question or answer about a remote node",
 }
 
 // String describes the kind for a trace.

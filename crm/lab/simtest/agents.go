@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // service is what an agent manages on one machine: it exists from the first start that the agent accepted.
@@ -51,10 +52,17 @@ type ledger struct {
 
 // givenUp reports whether the log on this machine has another one as lost. What is under way there ends by its fencing, and nothing waits for it.
 func (m *machine) givenUp(other string) bool {
-	if m.proc == nil {
-		return false
+	var s *command.State
+	switch {
+	case m.remote != nil:
+		s = m.w.newestState()
+	case m.proc != nil:
+		s = m.proc.n.State()
 	}
-	member := m.proc.n.State().Member(other)
+	if s == nil {
+		return m.remote != nil
+	}
+	member := s.Node(other)
 	return member == nil || !member.Online
 }
 
@@ -89,7 +97,7 @@ func (l *ledger) row(resource string) *row {
 // holders lists the machines on which a resource is active.
 func (l *ledger) holders(resource string) (list []string) {
 	r := l.row(resource)
-	for _, m := range l.w.machines {
+	for _, m := range l.w.hosts() {
 		if r.active[m.name] {
 			list = append(list, m.name)
 		}
@@ -125,6 +133,7 @@ func (l *ledger) moved(from, to *machine, resource string) {
 	delete(r.active, from.name)
 	r.active[to.name] = true
 	r.last, r.released, r.off, r.arrived = to.name, false, false, l.w.now
+	l.w.placeGuests()
 }
 
 // release is called when an agent on the machine said that the resource is not active there.
@@ -133,6 +142,12 @@ func (l *ledger) release(m *machine, resource string) {
 	delete(r.active, m.name)
 	if r.last == m.name && !r.released {
 		r.released, r.at = true, l.w.now
+	}
+	for _, guest := range l.w.guestsOf(m) {
+		if guest.remote.launcher == resource && len(r.active) == 0 {
+			guest.powerOff("its launcher has stopped")
+			l.fenced(guest)
+		}
 	}
 }
 
@@ -157,6 +172,9 @@ func (l *ledger) fenced(m *machine) {
 		if r := l.rows[name]; r.last == m.name && !r.released {
 			r.released, r.at = true, l.w.now
 		}
+	}
+	for _, guest := range l.w.guestsOf(m) {
+		l.fenced(guest)
 	}
 }
 
@@ -250,6 +268,7 @@ func (m *machine) run(p *process, req agents.Request) {
 			w.ledger.start(m, req.Resource)
 		}
 		s.active, s.broken, s.where = true, false, req.Params[whereParam]
+		w.placeGuests()
 		end = func() { s.settled, s.unseen = true, false; w.ledger.ready(m, req.Resource) }
 		r.outlives = func() { m.completeLater(s, &s.unseen, end) }
 	case agents.OpPromote:
@@ -272,6 +291,9 @@ func (m *machine) run(p *process, req agents.Request) {
 	case agents.OpMigrateTo:
 		target := w.machineByName(req.Meta["migrate_target"])
 		took = cmp.Or(w.migrates, took)
+		if req.Resource == guestLauncher {
+			w.machineByName("g1").pauseRemote(took)
+		}
 		end = func() {
 			if !s.active || s.broken || !target.on {
 				ok = agents.RCGeneric
@@ -392,6 +414,10 @@ func (m *machine) finish(r *run, status agents.Status, rc agents.ExitCode) {
 
 // report hands a result to the present node process; without one it waits in the runner.
 func (m *machine) report(r *run) {
+	if m.remote != nil && m.remote.process != nil && !m.frozen && !r.gone && r.result != nil {
+		p := m.remote.process
+		p.input(func() { p.n.RunFinished(p.now(), p.wall(), *r.result) })
+	}
 	p := m.proc
 	if p == nil || m.frozen || r.gone || r.result == nil {
 		return

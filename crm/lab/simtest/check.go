@@ -294,6 +294,9 @@ func (r *runID) own() bool { return r.Transition >= 1<<62 }
 
 // startAccepted looks at the start of a service.
 func (c *checker) startAccepted(p *process, req agents.Request) {
+	if p == nil {
+		return // a remote node runs what was committed, whenever that arrives
+	}
 	c.w.topology()
 	if since := p.m.cutOff(); since > startLimit {
 		c.w.violate("I7", "%s runs the %s of %s, but has had no contact with a majority for %v", p.m.name, req.Operation, req.Resource, since)

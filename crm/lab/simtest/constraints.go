@@ -88,7 +88,7 @@ func (l *ledger) instances(m *machine, resource string) {
 		return
 	}
 	n := 0
-	for _, o := range l.w.machines {
+	for _, o := range l.w.hosts() {
 		if s := o.services[resource]; s != nil && s.active && o != m {
 			n++
 		}

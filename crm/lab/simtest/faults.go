@@ -119,6 +119,7 @@ func (w *world) heal() {
 		}
 		w.operator.standby(m.name, false)
 	}
+	w.healRemotes()
 	w.operator.manageAll()
 	for _, r := range append([]string{"site"}, exclusives...) {
 		w.operator.ban(r, "", false)
@@ -379,6 +380,9 @@ func (m *machine) restart(d time.Duration) {
 }
 
 func (w *world) crashOf(m *machine) {
+	if m.remote != nil {
+		m.crashRemote()
+	}
 	if m.proc == nil {
 		return
 	}
@@ -441,6 +445,9 @@ func (w *world) blackout() {
 	w.blackAt = w.now
 	for _, m := range w.machines {
 		m.livesDark = m.lives
+		w.powerLossOf(m)
+	}
+	for _, m := range w.remotes { // the guests are off by now
 		w.powerLossOf(m)
 	}
 	w.topology()

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/executor"
 	"github.com/quorate/quorate/crm/node"
+	"github.com/quorate/quorate/crm/node/remote"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/crm/store/raftlog/simdisk"
@@ -26,6 +27,8 @@ type machine struct {
 	id    membership.NodeID
 	raft  membership.RaftID
 	disk  *simdisk.Disk
+
+	remote *remoteMachine // nil for a member
 
 	witness bool
 	joins   int // how often it became a new member
@@ -95,6 +98,7 @@ type process struct {
 	saving  bool
 	hung    bool // the save under way has met a disk that hangs
 	waiting map[replica.RequestID]request
+	remotes map[remote.Stream]*remoteStream
 
 	index  uint64 // of the state seen last
 	serial int    // the highest value of serialAttribute in its states
@@ -140,7 +144,7 @@ func (w *world) machineByRaft(id membership.RaftID) *machine {
 }
 
 func (w *world) machineByName(name string) *machine {
-	for _, m := range w.machines {
+	for _, m := range w.hosts() {
 		if m.name == name {
 			return m
 		}
@@ -181,11 +185,16 @@ func (m *machine) powerOff(why string) {
 	m.fed, m.hangs, m.frozen, m.resumable = 0, false, false, 0
 	m.tools.clear()
 	m.w.ledger.down(m)
+	m.w.placeGuests()
 }
 
 // start starts the node process, if there is a log to start from.
 func (m *machine) start() {
 	w := m.w
+	if m.remote != nil {
+		m.startRemote()
+		return
+	}
 	if !m.on || m.proc != nil || m.raft == 0 || m.noProcess || w.operator.aliased == m {
 		return
 	}
@@ -209,6 +218,7 @@ func (m *machine) start() {
 	m.lives++
 	p := &process{m: m, log: log, began: w.now, inc: membership.Incarnation(w.rng.Uint64() | 1), waiting: map[replica.RequestID]request{},
 		keys: keys{met: map[membership.NodeID]membership.Incarnation{}}}
+	p.remotes = map[remote.Stream]*remoteStream{}
 	p.seen = executorSeen{map[runID]bool{}, map[string]uint64{}}
 	settings := w.cfg.Replica
 	settings.Doubted = log.Doubted()
@@ -250,6 +260,9 @@ func storedState(log *simdisk.Log) (*command.State, error) {
 
 // kill ends the node process. Services and the runner go on when the machine does.
 func (m *machine) kill(machineRuns bool) {
+	if m.remote != nil {
+		m.killRemote()
+	}
 	p := m.proc
 	if p == nil {
 		return
@@ -487,6 +500,7 @@ func (p *process) output(out node.Output) {
 			w.after(w.net.delay, func() { peer.input(func() { peer.n.PeerNotice(peer.now(), peer.wall(), m.id, n.Notice) }) })
 		}
 	}
+	p.remoteOutput(&out)
 	for _, msg := range out.Messages {
 		w.mixMessage(msg)
 		w.checks.promise(p, msg)

@@ -50,7 +50,7 @@ func (o *operations) begins(m *machine, r *run) {
 	case agents.OpNotify:
 		o.notify(m, req)
 	case agents.OpStart, agents.OpStop, agents.OpPromote, agents.OpDemote:
-		for _, other := range o.w.machines {
+		for _, other := range o.w.hosts() {
 			n := notice{other.name, string(req.Operation), m.name}
 			if s := other.services["cp"]; o.orderly && other != m && s != nil && s.settled && o.told[n] != 1 {
 				o.w.violate("I11", "%s of cp begins on %s, of which the instance on %s was told %d times", req.Operation, m.name, other.name, o.told[n])
@@ -94,7 +94,7 @@ func (o *operations) ends(m *machine, r *run, rc agents.ExitCode) {
 	}
 	switch req.Operation {
 	case agents.OpStart, agents.OpStop, agents.OpPromote, agents.OpDemote:
-		for _, other := range o.w.machines {
+		for _, other := range o.w.hosts() {
 			n := notice{other.name, string(req.Operation), m.name}
 			delete(o.told, n)
 			o.owed[n] = 0
@@ -155,7 +155,7 @@ func (m *machine) busyAlone(resource string) bool {
 
 // arriving names the machine on which a service arrives that is on its way; "" = there is none.
 func (m *machine) arriving(resource string) string {
-	for _, o := range m.w.machines {
+	for _, o := range m.w.hosts() {
 		if o.busyWith(resource, agents.OpMigrateFrom) {
 			return o.name
 		}

@@ -101,6 +101,7 @@ func (s *powerSwitch) run(m *machine, r *run) {
 			s.poison(m, r)
 			return
 		}
+		w.checkFencing(w.machineByName(target))
 		s.twice(m, r)
 		s.early(m, target)
 		if s.crash {
@@ -183,7 +184,7 @@ func (s *powerSwitch) run(m *machine, r *run) {
 				s.back(t)
 			}
 		case req.Operation == agents.OpList:
-			for _, t := range w.machines {
+			for _, t := range w.hosts() {
 				r.output += t.name + ",\n"
 			}
 			w.hit("fence device asked")
@@ -213,6 +214,9 @@ const bootTime = 20 * time.Second
 func (s *powerSwitch) early(m *machine, target string) {
 	w := s.w
 	state := m.proc.n.State()
+	if state.Member(target) == nil {
+		return
+	}
 	if st := state.Document.Status.Node(target); st != nil {
 		_, ordered := cib.Value(st.Attributes, "terminate")
 		failed := slices.ContainsFunc(st.History, func(h cib.ResourceHistory) bool {
@@ -255,7 +259,7 @@ func (s *powerSwitch) twice(m *machine, r *run) {
 		if done && len(m.proc.n.Members().Voters) == 2 && strings.HasPrefix(r.id, "fence:0.") {
 			continue // one of two goes on alone by a proof of its own process only, and the target has nothing to lose but its boot
 		}
-		if (old.result == nil || done) && t != nil && t.proc == nil {
+		if (old.result == nil || done) && t != nil && t.proc == nil && t.remote == nil {
 			s.w.violate("I13", "%s asks the switch to cut %s by %s, and %s of its earlier process does or did so", m.name, t.name, r.id, old.id)
 		}
 	}

@@ -57,7 +57,7 @@ func wanted(s *command.State, resource string) (place string) {
 
 // misplaced names a service that is not where the configuration says; "" = there is none.
 func (w *world) misplaced(s *command.State) string {
-	for _, m := range w.machines {
+	for _, m := range w.hosts() {
 		for _, name := range sortedServices(m) {
 			if v := m.services[name]; v.active && v.where != wanted(s, name) {
 				return name + " on " + m.name + " is at " + v.where

@@ -70,6 +70,9 @@ func (w *world) tellStatus() {
 			}
 		}
 	}
+	for _, r := range s.Remotes {
+		w.tell("document: remote node %+v", *r)
+	}
 	for _, c := range s.Claims {
 		w.tell("document: claim %+v", *c)
 	}
@@ -142,7 +145,7 @@ func (w *world) unrest() string {
 	if leader == "" {
 		return "nobody leads"
 	}
-	for _, name := range exclusives {
+	for _, name := range w.services() {
 		if h := w.ledger.holders(name); len(h) != 1 {
 			return fmt.Sprintf("%s runs on %v", name, h)
 		}
@@ -150,7 +153,13 @@ func (w *world) unrest() string {
 	if why := w.misplaced(first.n.State()); why != "" {
 		return why
 	}
+	if why := w.remoteUnrest(first.n.State()); why != "" {
+		return why
+	}
 	promotable := 0
+	for _, m := range w.remotes {
+		promotable, runners = promotable+m.clones("cp"), runners+1
+	}
 	for _, m := range w.machines {
 		promotable += m.clones("cp")
 		want := 1

@@ -38,7 +38,7 @@ func (m *machine) starting() bool {
 func (m *machine) killRunner() {
 	w := m.w
 	fences := func(id string) bool { return m.runs[id] != nil && m.runs[id].req.Agent.Class == agents.ClassFence }
-	if m.proc == nil || m.frozen || slices.ContainsFunc(m.runOrder, fences) { // the runner keeps fencings in files of its own
+	if m.proc == nil && m.remote == nil || !m.on || m.frozen || slices.ContainsFunc(m.runOrder, fences) { // the runner keeps fencings in files of its own
 		return
 	}
 	w.tell("%s: the runner dies", m.name)

@@ -20,10 +20,11 @@ type step struct {
 func (cfg *Config) schedule() (list []step) {
 	rng := rand.New(rand.NewPCG(cfg.Seed, 0x5c))
 	between := func(from, to time.Duration) time.Duration { return from + time.Duration(rng.Int64N(int64(to-from))) }
+	choices := cfg.faultChoices()
 	add := func(at time.Duration) {
-		f := &faultTable[rng.IntN(len(faultTable))]
+		f := &choices[rng.IntN(len(choices))]
 		for len(cfg.Only) > 0 && !slices.Contains(cfg.Only, f.name) {
-			f = &faultTable[rng.IntN(len(faultTable))]
+			f = &choices[rng.IntN(len(choices))]
 		}
 		list = append(list, step{at, f, rng.Uint64()})
 	}

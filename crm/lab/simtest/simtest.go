@@ -26,6 +26,7 @@
 //   - I30 a write of an agent to its node's attribute is answered in time and visible at once; it reaches the log once, in order, and before a promotion
 //   - I22 no decision wants a start that the dispatch check refuses
 //   - I23 the verdict is not healthy while a service has been down for longer than it takes to notice
+//   - I24 a remote node is not fenced while it works and a member reaches it
 //
 // A failing run is shown with the fewest faults with which it still fails (Shrink).
 //
@@ -65,6 +66,8 @@ type Config struct {
 	Long time.Duration
 	// Tools has the agent of the promotable clone write attributes of its node in each operation.
 	Tools bool
+	// Remotes adds two remote nodes, a guest and a bundle, with faults of their own.
+	Remotes bool
 	// Lasting has the faults followed by some that strike one machine and stay.
 	Lasting bool
 	// Slow makes disks, links and the fence device slow for good, in place of the faults.
@@ -164,6 +167,9 @@ func (w *world) scenario() {
 	if cfg.Nodes == 2 && w.power.kind == fenceWatchdog {
 		w.power.kind = fencePlain // without a majority time proves nothing
 	}
+	if cfg.Remotes && w.power.kind == fenceWatchdog {
+		w.power.kind = fencePlain // remote nodes have no watchdog
+	}
 	if cfg.Slow && w.power.kind == fenceWatchdog {
 		w.power.kind = fencePlain // a machine that gets no lease within its watchdog's time is reset, as it must be
 	}
@@ -177,6 +183,9 @@ func (w *world) scenario() {
 		w.machines[cfg.Nodes-1].witness = true
 	}
 	w.found()
+	if cfg.Remotes {
+		w.addRemotes()
+	}
 	w.every(time.Second, w.checks.stops)
 	w.every(time.Second, w.checks.liveness)
 	w.every(time.Second, w.checks.verdict)
@@ -360,7 +369,7 @@ const definition = `<cib crm_feature_set="3.19.0" validate-with="pacemaker-3.9" 
   <rsc_colocation id="col2" rsc="app" with-rsc="p-clone" with-rsc-role="Promoted" score="INFINITY"/>
   <rsc_order id="ord3" first="p-clone" first-action="promote" then="app" then-action="start"/>
   <rsc_location id="loc1" rsc="db3" node="n2" score="50"/>
-  <rsc_location id="loc2" rsc="p-clone"><rule id="loc2-r" role="Promoted" score="10"><expression id="loc2-e" attribute="#uname" operation="defined"/></rule></rsc_location>
+  <rsc_location id="loc2" rsc="p-clone"><rule id="loc2-r" role="Promoted" score="10"><expression id="loc2-e" attribute="#uname" operation="defined"/></rule></rsc_location>%s
  </constraints>
  <fencing-topology>%s</fencing-topology>
 </configuration><status/></cib>`
@@ -382,7 +391,8 @@ func (w *world) document() *cib.Document {
 		fmt.Sprintf(`<clone id="p-clone"><meta_attributes id="p-m"><nvpair id="p-1" name="promotable" value="true"/>`+
 			`<nvpair id="p-4" name="notify" value="true"/><nvpair id="p-2" name="promoted-max" value="1"/><nvpair id="p-3" name="clone-max" value="%d"/></meta_attributes>`, instancesMax) +
 		strings.Replace(primitive("cp"), "</operations>", `<op id="cp-mon-p" name="monitor" role="Promoted" interval="3s" timeout="10s"/></operations>`, 1) + `</clone>`
-	doc, problems, err := cibxml.Read(fmt.Appendf(nil, definition, w.quorumPolicy(), w.power.relied(), text, topology))
+	resources, constraints := w.remoteDefinition()
+	doc, problems, err := cibxml.Read(fmt.Appendf(nil, definition, w.quorumPolicy(), w.power.relied(), text+resources, constraints, topology))
 	if err != nil {
 		w.violate("contract", "definition: %v", err)
 		return nil

@@ -21,16 +21,17 @@ import (
 )
 
 var (
-	seedFlag  = flag.Uint64("seed", 0, "run this seed alone and show its trace (0 = the usual seeds)")
-	debugFlag = flag.Bool("debug", false, "with -seed: debug notes and decisions in the trace, and no search for a smaller schedule")
-	fromFlag  = flag.Uint64("from", 1, "with -many: the first seed")
-	nodesFlag = flag.Int("nodes", 0, "with -seed or -many: the number of nodes (0 = 3 or 5, by the seed)")
-	keepFlag  = flag.String("keep", "", "with -seed: only the faults with these numbers, such as 3,7 (- = none)")
-	longFlag  = flag.Bool("long", false, "with -seed or -many: runs of an hour, as make sim has them")
-	briefFlag = flag.Bool("brief", false, "with -seed or -many: few faults that end, and then some that stay")
-	onlyFlag  = flag.String("only", "", "with -seed or -many: only the faults with these names, with commas between them")
-	slowFlag  = flag.Bool("slow", false, "with -seed or -many: disks, links and the fence device are slow for good")
-	manyFlag  = flag.Uint64("many", 0, "survey so many seeds, once each, and count what broke")
+	seedFlag    = flag.Uint64("seed", 0, "run this seed alone and show its trace (0 = the usual seeds)")
+	debugFlag   = flag.Bool("debug", false, "with -seed: debug notes and decisions in the trace, and no search for a smaller schedule")
+	fromFlag    = flag.Uint64("from", 1, "with -many: the first seed")
+	nodesFlag   = flag.Int("nodes", 0, "with -seed or -many: the number of nodes (0 = 3 or 5, by the seed)")
+	keepFlag    = flag.String("keep", "", "with -seed: only the faults with these numbers, such as 3,7 (- = none)")
+	longFlag    = flag.Bool("long", false, "with -seed or -many: runs of an hour, as make sim has them")
+	briefFlag   = flag.Bool("brief", false, "with -seed or -many: few faults that end, and then some that stay")
+	onlyFlag    = flag.String("only", "", "with -seed or -many: only the faults with these names, with commas between them")
+	slowFlag    = flag.Bool("slow", false, "with -seed or -many: disks, links and the fence device are slow for good")
+	remotesFlag = flag.Bool("remotes", false, "with -seed or -many: remote nodes, a guest and a bundle beside the members")
+	manyFlag    = flag.Uint64("many", 0, "survey so many seeds, once each, and count what broke")
 )
 
 // seeds is how many seeds TestSeeds runs; shards how many processes share them. Raft's randomness is fixed for a
@@ -77,6 +78,7 @@ func chosen(seed uint64) Config {
 	} else if *slowFlag {
 		cfg = slow(seed)
 	}
+	cfg.Remotes = *remotesFlag
 	if *nodesFlag != 0 {
 		cfg.Nodes = *nodesFlag
 	}
@@ -97,8 +99,8 @@ func fail(t *testing.T, r *Report, cfg Config) {
 	}
 	first := r.Err
 	cfg, r = Shrink(cfg, r, shrinkTries, func(c Config) *Report { return simulate(t, c) })
-	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/lab/simtest -run 'TestSeed$' -seed %d -nodes %d -long=%v -brief=%v -slow=%v -only %q -keep %s",
-		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, cfg.Long > 0, cfg.Long == 0 && cfg.Lasting, cfg.Slow, strings.Join(cfg.Only, ","), keepText(cfg.Keep))
+	t.Errorf("seed %d: %v\ntrace of the smallest schedule, which ends with %v:\n%s\nfaults:\n%s\nreplay: go test ./crm/lab/simtest -run 'TestSeed$' -seed %d -nodes %d -long=%v -brief=%v -slow=%v -remotes=%v -only %q -keep %s",
+		cfg.Seed, first, r.Err, strings.Join(r.Trace, "\n"), strings.Join(cfg.Steps(), "\n"), cfg.Seed, cfg.Nodes, cfg.Long > 0, cfg.Long == 0 && cfg.Lasting, cfg.Slow, cfg.Remotes, strings.Join(cfg.Only, ","), keepText(cfg.Keep))
 }
 
 // keepText and keepList are the two forms of the flag -keep.

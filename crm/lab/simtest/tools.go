@@ -41,7 +41,7 @@ func number(s *command.State, m *machine, name string) int {
 func (m *machine) callTools(r *run, then func()) {
 	w, t := m.w, &m.tools
 	quiet := r.req.Operation == agents.OpMonitor && (len(w.clients) == 0 || w.clients[0].stopped) // the cluster is to come to rest
-	if !w.cfg.Tools || r.req.Resource != "cp" || quiet || r.gone {
+	if !w.cfg.Tools || r.req.Resource != "cp" || quiet || r.gone || m.remote != nil {
 		then()
 		return
 	}

@@ -33,7 +33,7 @@ func (p *process) verdict() *api.Verdict {
 
 // provided reports whether a service really works on some machine.
 func (w *world) provided(name string) bool {
-	return slices.ContainsFunc(w.machines, func(m *machine) bool {
+	return slices.ContainsFunc(w.hosts(), func(m *machine) bool {
 		s := m.services[name]
 		return m.on && s != nil && s.active && !s.broken
 	})
@@ -73,9 +73,9 @@ func (c *checker) verdict() {
 // longDown names a service that should run and has not worked for longer than it takes to notice that; "" = there is none.
 func (c *checker) longDown() (down string) {
 	w := c.w
-	for _, name := range exclusives {
+	for _, name := range w.services() {
 		switch {
-		case w.provided(name) || c.provided[name] == 0, w.stoppedOnPurpose(name):
+		case w.provided(name) || c.provided[name] == 0, w.stoppedOnPurpose(name), name == containerLauncher: // that has a monitor a minute
 			c.provided[name] = w.now
 		case w.now > c.provided[name]+verdictDelay+paceOfWrite*w.recentPace():
 			down = name

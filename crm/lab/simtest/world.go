@@ -85,7 +85,8 @@ type world struct {
 	burstAt time.Duration
 
 	net        network
-	machines   []*machine
+	machines   []*machine // the members
+	remotes    []*machine
 	power      powerSwitch
 	ledger     ledger
 	operations operations

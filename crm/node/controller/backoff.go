@@ -148,7 +148,7 @@ func (l *Leader) fencingPause(p *command.Pending, wall time.Time) time.Duration 
 	if p.Task != "stonith" || !strings.HasSuffix(p.Reason, failedThere) {
 		return 0
 	}
-	if m := l.state.Member(p.Target); m == nil || !m.Online {
+	if m := l.state.Node(p.Target); m == nil || !m.Online {
 		return 0
 	}
 	count, since := 0, fencingWindow

@@ -3,9 +3,11 @@ package controller
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/crm/store/command"
 )
 
-// A stored configuration has a remote node, a guest or a bundle with a primitive. The cluster neither tries their connections nor fences
+// A configuration has a remote node or a guest that has not joined, or below feature level 4 a bundle with a primitive. The cluster neither tries their connections nor fences
 // for them, and starts everything else, the virtual machine included.
 func TestQuestion_StoredConnections(t *testing.T) {
 	t.Parallel()
@@ -18,6 +20,9 @@ func TestQuestion_StoredConnections(t *testing.T) {
 		s := twoMembers(t, []byte(`<cib validate-with="pacemaker-3.9"><configuration><nodes><node id="1" uname="n1"/></nodes><resources>
 <primitive id="f" class="stonith" type="fence_x"/><primitive id="web" class="ocf" provider="t" type="x"/>`+resource+`</resources></configuration>
 <status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"/></status></cib>`))
+		if name == "bundle" {
+			s.Feature = command.Level3
+		}
 		a := (&Question{State: s, Node: "n1", Now: time.Unix(100, 0)}).Answer(nil)
 		if a.Err != nil {
 			t.Fatal(a.Err)

@@ -117,6 +117,7 @@ type Leader struct {
 	deferrals    int
 	unfenced     map[string]bool // names the resources that do not require fencing, by the present decision
 	units        map[string]bool // see managedUnits
+	unprobed     map[int]bool    // see unprobedSecrets
 	alarmed      string          // is the last refusal of a start for which an alarm was raised
 
 	asked     *Question     // without an answer; nil = none
@@ -399,7 +400,7 @@ func (l *Leader) Idle() bool {
 
 // awaited reports whether the result of an action can come. With fencing off, what a lost node was handed stays pending until it is back.
 func (l *Leader) awaited(p command.Pending) bool {
-	m := l.state.Member(p.Node)
+	m := l.state.Node(p.Node)
 	return m != nil && m.Online
 }
 
@@ -607,7 +608,7 @@ func (l *Leader) replace(q *Question, a *Answer, number uint64, finished []comma
 	}
 	l.transition = number
 	l.graph, l.progress, l.reasons = a.Decision.Graph, a.progress, a.reasons
-	l.unfenced, l.units = a.unfenced, a.units
+	l.unfenced, l.units, l.unprobed = a.unfenced, a.units, a.unprobed
 	l.due = a.due
 	l.inFlight, l.fresh, l.relations = map[command.ActionID]int{}, true, relations{}
 	l.recheckAt = time.Time{}
@@ -709,10 +710,9 @@ func sameAction(a *transition.Action, p *command.Pending) bool {
 		want.Target, want.FenceOp = a.Node, fenceOp(a)
 		return want.Same(p)
 	}
-	if a.Task != p.Task || a.Node != p.Node && a.Node != p.RunsOn || a.Resource == nil || a.Resource.ID != p.Resource {
+	if a.Task != p.Task || a.Node != p.Node || a.Resource == nil || a.Resource.ID != p.Resource {
 		return false
 	}
 	want := pendingOf(a)
-	want.Node, want.RunsOn = p.Node, p.RunsOn
 	return want.Same(p)
 }

@@ -113,9 +113,5 @@ func describe(p *command.Pending) string {
 	if p.Task == "stonith" {
 		return fmt.Sprintf("fencing of %s by %s", p.Target, p.Node)
 	}
-	where := p.Node
-	if p.RunsOn != "" {
-		where = p.RunsOn
-	}
-	return fmt.Sprintf("%s of %s on %s", p.Task, p.Resource, where)
+	return fmt.Sprintf("%s of %s on %s", p.Task, p.Resource, p.Node)
 }

@@ -81,14 +81,6 @@ func (h *dispatchWindow) release(p *transition.Progress) {
 		more = more || h.room(node) > 0
 	}
 	if more {
-		p.Release(func(a *transition.Action) bool { return h.room(carrier(a)) > 0 })
+		p.Release(func(a *transition.Action) bool { return h.room(a.Node) > 0 })
 	}
-}
-
-// carrier is the node that carries out an action which is no fencing.
-func carrier(a *transition.Action) string {
-	if a.Router != "" {
-		return a.Router
-	}
-	return a.Node
 }

@@ -82,7 +82,7 @@ func (l *Leader) migrates(t *tail, name string) bool {
 		if a.Resource == nil || familyName(a.Resource.ID) != name || a.Task != "migrate_to" && a.Task != "migrate_from" {
 			continue
 		}
-		if m := l.state.Member(a.Node); m == nil || !m.Online || state == transition.Ended {
+		if m := l.state.Node(a.Node); m == nil || !m.Online || state == transition.Ended {
 			return false
 		}
 		under = under || state == transition.Running
@@ -186,11 +186,7 @@ func (l *Leader) compare(graph *transition.Graph, wishes map[string]*wish, finis
 }
 
 func hashOfPending(p *command.Pending) uint64 {
-	node := p.Node
-	if p.RunsOn != "" {
-		node = p.RunsOn
-	}
-	return hashOf(p.Task, p.Resource, node, nil)
+	return hashOf(p.Task, p.Resource, p.Node, nil)
 }
 
 // hashOf is a hash of what is to be done where, and with the parameters of a when that is not nil.

@@ -58,7 +58,7 @@ func (r role) after(operation string) bool {
 func firstProbes(s *command.State, graph *transition.Graph) map[command.Instance][]command.Pending {
 	found := map[command.Instance][]command.Pending{}
 	add := func(resource, node string) {
-		if m := s.Member(node); m != nil && m.Online {
+		if m := s.Node(node); m != nil && m.Online {
 			key := command.Instance{ID: familyName(resource), Node: node}
 			found[key] = append(found[key], command.Pending{Task: "monitor", Resource: resource, Node: node})
 		}

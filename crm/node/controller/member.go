@@ -218,7 +218,7 @@ func (m *Member) settled(r *command.Result, asked map[command.ActionID]bool) boo
 		if m.recorded(r.Recurring.Resource, r.CallID) {
 			return true
 		}
-		if m.knows(r.Recurring) {
+		if m.state.KnowsMonitor(m.cfg.Node, r.Recurring) {
 			return false
 		}
 		m.forgotten = append(m.forgotten, *r.Recurring)
@@ -244,19 +244,6 @@ func (m *Member) Dropped() bool {
 // Holds reports whether the result of an action waits in the outbox.
 func (m *Member) Holds(id command.ActionID) bool {
 	return slices.ContainsFunc(m.outbox, func(r command.Result) bool { return r.Recurring == nil && r.ID == id })
-}
-
-// knows reports whether the cluster knows of a recurring monitor here: it was handed out, or is in the history. After a cleanup the
-// history may lack one that goes on, and a state that lacks it takes none of its results.
-func (m *Member) knows(key *command.RecurringKey) bool {
-	if slices.ContainsFunc(m.state.Pending, func(p command.Pending) bool {
-		return p.Node == m.cfg.Node && p.Resource == key.Resource && p.Task == key.Task && p.IntervalMS == key.IntervalMS
-	}) {
-		return true
-	}
-	id := fmt.Sprintf("%s_%s_%d", key.Resource, key.Task, key.IntervalMS)
-	h := m.state.Document.Status.Node(m.cfg.Node).Resource(key.Resource)
-	return h != nil && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool { return op.ID == id })
 }
 
 // Forgotten returns, once, the recurring monitors that go on here though the cluster does not know of them any more. They are to end: what
@@ -423,6 +410,12 @@ func (m *Member) StoppedAlone() (names []string) {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// NextCall takes the numbers of two results, and returns the second. A report on a connection may be recorded as that many.
+func (m *Member) NextCall() int64 {
+	m.calls += 2
+	return m.calls
 }
 
 // Changed tells that a recurring monitor came to a new result.

@@ -205,7 +205,7 @@ func operationsEnded(s *command.State, n *command.Notification, roles roles) boo
 	resources := map[string]bool{}
 	for _, x := range n.Of {
 		resources[familyName(x.ID)] = true
-		if m := s.Member(x.Node); n.Fenced != "" && m != nil && !m.Online && roles.of(x).active {
+		if m := s.Node(x.Node); n.Fenced != "" && m != nil && !m.Online && roles.of(x).active {
 			return false // the fencing has failed so far
 		}
 	}
@@ -214,7 +214,7 @@ func operationsEnded(s *command.State, n *command.Notification, roles roles) boo
 		if p.Task == "stonith" {
 			return p.Target == n.Fenced
 		}
-		m := s.Member(p.Node)
+		m := s.Node(p.Node)
 		// The stages of a fencing become due together, or a later one could pass an earlier one.
 		matters := p.Task == n.Operation || n.Fenced != "" && (p.Task == "demote" || p.Task == "stop")
 		return matters && resources[familyName(p.Resource)] && (fencing || m != nil && m.Online)
@@ -294,7 +294,7 @@ func (w *walker) sendTo(due *dueNotification, p command.Pending) {
 		d.Withdrawn = append(d.Withdrawn, p)
 		return
 	}
-	m := l.state.Member(p.Node)
+	m := l.state.Node(p.Node)
 	if m == nil || !m.Online {
 		return // it gets the notification if it comes back before anything else happens to the clone
 	}

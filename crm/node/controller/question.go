@@ -33,6 +33,7 @@ type Answer struct {
 	reasons  map[int]string  // of actions, by number
 	unfenced map[string]bool // see unfencedResources
 	units    map[string]bool // see managedUnits
+	unprobed map[int]bool    // see unprobedSecrets
 	due      []dueNotification
 }
 
@@ -65,6 +66,7 @@ func (q *Question) answer(a *Answer, decide func(policy.Input) (*policy.Decision
 	a.progress = transition.NewProgress(a.Decision.Graph)
 	a.unfenced = unfencedResources(a.Decision.Cluster)
 	a.units = managedUnits(a.Decision.Cluster)
+	a.unprobed = unprobedSecrets(q.State, a.Decision)
 	a.due = dueNotifications(q.State, a.Decision)
 	a.reasons = map[int]string{}
 	for _, x := range a.Decision.Cluster.Actions {
@@ -80,7 +82,7 @@ func (q *Question) answer(a *Answer, decide func(policy.Input) (*policy.Decision
 // node alone, which must demote what it promotes.
 func Document(s *command.State, leader string) *cib.Document {
 	begins := func(p command.Pending) bool {
-		m := s.Member(p.Node)
+		m := s.Node(p.Node)
 		return changes(p.Task, p.IntervalMS) && p.Task != "start" && m != nil && m.Online && m.Incarnation == p.Incarnation
 	}
 	if leader != "" && slices.ContainsFunc(s.Pending, begins) {

@@ -63,7 +63,7 @@ func (s *search) add(p *transition.Progress) {
 		if !probe(a) {
 			continue
 		}
-		if m := s.l.state.Member(carrier(a)); m != nil && m.Online { // the node answers, or is fenced
+		if m := s.l.state.Node(a.Node); m != nil && m.Online { // the node answers, or is fenced
 			// Enough to name it: there may be thousands, and they are listed in each walk.
 			family, q := s.l.family(a.Resource.ID), command.Pending{Task: a.Task, Key: a.Key, Node: a.Node, Resource: a.Resource.ID}
 			s.families[family] = append(s.families[family], q)

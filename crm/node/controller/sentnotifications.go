@@ -52,9 +52,6 @@ func about(resource, node string, attr func(name string) string) (list []notice)
 // started or stopped knows nothing of what was told before.
 func (n sentNotifications) finished(f *command.Finished) {
 	node := f.Node
-	if f.RunsOn != "" {
-		node = f.RunsOn
-	}
 	if f.Task == "notify" {
 		if f.Expected {
 			for _, told := range about(f.Resource, node, func(name string) string { return f.Attributes[name] }) {

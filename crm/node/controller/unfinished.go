@@ -48,7 +48,7 @@ func (l *Leader) announces(p *command.Pending) bool {
 	}
 	operation := notifyOperation(p)
 	begun := func(x command.Instance) bool {
-		m := l.state.Member(x.Node)
+		m := l.state.Node(x.Node)
 		return m != nil && !m.Online && slices.ContainsFunc(l.state.Pending, func(q command.Pending) bool { return isOf(&q, operation, x) })
 	}
 	if !slices.ContainsFunc(listed(operation, func(name string) string { return p.Attributes[name] }), begun) {

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/crm/transition"
@@ -18,22 +19,31 @@ const lossDelay = 100 * time.Millisecond
 
 // unheard finds such resources, by their family; nil = there are none.
 func (l *Leader) unheard() (families map[string][]hearsay) {
-	for _, v := range l.view {
-		if v.Reachable || !v.Cut && v.ComesBy == 0 && v.Incarnation == 0 {
-			continue
-		}
-		m, st := l.state.Member(v.Name), l.state.Document.Status.Node(v.Name)
-		if m == nil || st == nil || !m.Online || m.Incarnation == v.Incarnation {
-			continue
-		}
-		for i := range st.History {
+	add := func(node string, until time.Duration) {
+		st := l.state.Document.Status.Node(node)
+		for i := 0; st != nil && i < len(st.History); i++ {
 			if h := &st.History[i]; h.Active() {
 				if families == nil {
 					families = map[string][]hearsay{}
 				}
 				family := l.family(h.ID)
-				families[family] = append(families[family], hearsay{familyName(h.ID), v.Name, max(v.ComesBy, l.now+lossDelay)})
+				families[family] = append(families[family], hearsay{familyName(h.ID), node, max(until, l.now+lossDelay)})
 			}
+		}
+	}
+	var members []string
+	for _, v := range l.view {
+		if v.Reachable || !v.Cut && v.ComesBy == 0 && v.Incarnation == 0 {
+			continue
+		}
+		if m := l.state.Member(v.Name); m != nil && m.Online && m.Incarnation != v.Incarnation {
+			add(v.Name, v.ComesBy)
+			members = append(members, v.Name)
+		}
+	}
+	for _, r := range l.state.Remotes { // until it is connected again or given up
+		if !r.Vacant() && !r.Absent && (!r.Node.Online || slices.Contains(members, r.Relay)) {
+			add(r.Node.Name, 0)
 		}
 	}
 	return families

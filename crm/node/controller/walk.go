@@ -2,7 +2,6 @@ package controller
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -148,11 +147,14 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		if a.Task == "delete" {
 			return w.internal(a)
 		}
+		if l.unprobed[a.Number] && present {
+			return w.assumeStopped(a)
+		}
 		if withheld(l.state, a) {
 			return w.deferAction(a, WaitsForTakeover, "the cluster is held for a move from or to Pacemaker", "that has ended (crm migrate status)")
 		}
-		if to := carrier(a); !a.Fencing() && l.window.room(to) <= w.handing[to] {
-			if m := l.state.Member(to); m != nil && m.Online {
+		if to := a.Node; !a.Fencing() && l.window.room(to) <= w.handing[to] {
+			if m := l.state.Node(to); m != nil && m.Online {
 				return l.window.hold(to)
 			}
 		}
@@ -174,11 +176,8 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		}
 		if present && undone != nil && buildsUp(a) {
 			ops := undone[l.family(a.Resource.ID)]
-			if a.Router != "" {
-				ops = nil
-				for _, family := range slices.Sorted(maps.Keys(undone)) {
-					ops = append(ops, undone[family]...)
-				}
+			if r := l.state.Remote(a.Node); r != nil { // it relies on the connection and the launcher, too
+				ops = slices.Concat(ops, undone[l.family(a.Node)], undone[l.family(r.Launcher)])
 			}
 			if len(ops) > 0 {
 				return w.deferFor(a, ops...)
@@ -333,7 +332,7 @@ func (l *Leader) changing(a *transition.Action, own map[command.ActionID]int) (l
 		if _, mine := own[p.ID]; mine || !changes(p.Task, p.IntervalMS) && p.Task != "notify" {
 			continue
 		}
-		if m := l.state.Member(p.Node); m != nil && m.Online && m.Incarnation == p.Incarnation {
+		if m := l.state.Node(p.Node); m != nil && m.Online && m.Incarnation == p.Incarnation {
 			list = append(list, *p)
 		}
 	}
@@ -408,7 +407,7 @@ func recurring(a *transition.Action) bool {
 // occupied lists the operations that are under way on the node or about to begin there.
 func (w *walker) occupied(node string) (list []command.Pending) {
 	for _, p := range slices.Concat(w.l.state.Pending, w.dispatch.Actions) {
-		if _, target := migration(&p); p.Node == node || p.RunsOn == node || target == node {
+		if _, target := migration(&p); p.Node == node || target == node {
 			list = append(list, p)
 		}
 	}
@@ -431,14 +430,12 @@ func (l *Leader) pending(a *transition.Action) (p command.Pending, why string) {
 		if p.Node = l.fencer(p.Target, p.FenceOp); p.Node == "" {
 			return p, WaitsForFencer
 		}
-	} else if a.Router != "" {
-		p.Node, p.RunsOn = a.Router, a.Node
 	}
 	if recurring(a) && l.units[familyName(p.Resource)] {
 		p.Attributes[managedMeta] = "true"
 	}
 	p.Reason = l.reasons[a.Number]
-	m := l.state.Member(p.Node)
+	m := l.state.Node(p.Node)
 	if m == nil || !m.Online {
 		return p, WaitsForNode
 	}

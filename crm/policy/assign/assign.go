@@ -151,6 +151,9 @@ func (a *assigner) updateRemote(r *model.Resource) {
 		n.Shutdown = true
 		return
 	}
+	if n.Absent && n.Kind == model.RemoteNode {
+		return // nothing is planned for it until the connection is there
+	}
 	n.Online = true
 	if !n.Seen {
 		// The connection is tried again before the node is fenced.

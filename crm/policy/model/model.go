@@ -239,6 +239,7 @@ type Node struct {
 	Online, Unclean, Pending, Shutdown, Standby, StandbyOnFail bool
 	Maintenance, Seen, Reset, ExpectedUp, IsDC, Unpacked       bool
 	NodeFenced                                                 bool // remote nodes: node_fenced recorded
+	Vacant, Absent, Resumable                                  bool // remote nodes: see cib.VacantAttribute
 	RemoteMaintenanceRecorded                                  bool // node_in_maintenance recorded
 	ProbesDisabled                                             bool // a witness, or resource-discovery-enabled=false and honoured
 	AvailableForStops                                          bool

@@ -22,6 +22,9 @@ func (s *scheduler) behindConnections() {
 			continue
 		}
 		conn := a.Node.Connection
+		if s.staysConnected(a.Node) {
+			continue
+		}
 		if a.Task == start {
 			for _, down := range r.Others {
 				if down.Task == stop && down.Node != a.Node {
@@ -38,8 +41,27 @@ func (s *scheduler) behindConnections() {
 	}
 }
 
+// staysConnected reports whether a remote node keeps a connection, whether that moves or not. Its operations outlast a move, so they need
+// no order. With one, a live migration to the node and a move of its connection would wait for each other.
+func (s *scheduler) staysConnected(n *model.Node) bool {
+	conn := n.Connection
+	if !n.Resumable || n.Kind != model.RemoteNode || !n.Online || n.Unclean || conn.Failed {
+		return false
+	}
+	return action.ConnectionState(s.c, n) == action.StateAlive
+}
+
 func (s *scheduler) afterStartOf(conn *model.Resource, a *model.Action, more model.Effects) {
 	s.orderAfter(conn, start, a, model.Gate|model.GuestOK|more)
+}
+
+// monitorAfterStartOf has a recurring monitor begin anew with the connection. A live cluster does that itself, for those that are still wanted.
+func (s *scheduler) monitorAfterStartOf(conn *model.Resource, a *model.Action) {
+	if a.Node.Resumable {
+		s.afterStartOf(conn, a, 0)
+	} else {
+		s.afterStartOf(conn, a, model.PullThen)
+	}
 }
 
 func (s *scheduler) beforeStopOf(a *model.Action, conn *model.Resource, more model.Effects) {
@@ -54,7 +76,7 @@ func (s *scheduler) onGuest(a *model.Action, conn *model.Resource) {
 	switch {
 	case a.Interval > 0:
 		if a.Task != cancel {
-			s.afterStartOf(conn, a, model.PullThen)
+			s.monitorAfterStartOf(conn, a)
 		}
 	case a.Task == start, a.Task == promote:
 		s.afterStartOf(l, a, model.PullThen)
@@ -72,7 +94,7 @@ func (s *scheduler) onRemote(a *model.Action, conn *model.Resource) {
 	state := action.ConnectionState(s.c, a.Node)
 	switch {
 	case a.Interval > 0:
-		s.afterStartOf(conn, a, model.PullThen)
+		s.monitorAfterStartOf(conn, a)
 	case a.Task == start, a.Task == promote:
 		if state == action.StateFailed {
 			s.afterStartOf(conn, a, model.PullThen)

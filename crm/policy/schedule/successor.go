@@ -78,7 +78,7 @@ func startedOn(r *model.Resource, n *model.Node) bool {
 	return h != nil && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool { return op.Operation == start })
 }
 
-// leavings finds the stops of removed resources on the nodes of the cluster.
+// leavings finds the stops of removed resources.
 func (s *scheduler) leavings() map[agentName][]leaving {
 	found := map[agentName][]leaving{}
 	for _, r := range s.c.Resources {
@@ -87,7 +87,7 @@ func (s *scheduler) leavings() map[agentName][]leaving {
 		}
 		for _, n := range r.Active {
 			a := action.FindTask(r, stop, n)
-			if a == nil || n.State == nil || n.Kind != model.ClusterNode {
+			if a == nil || n.State == nil {
 				continue
 			}
 			at := slices.IndexFunc(n.State.History, func(h cib.ResourceHistory) bool { return h.ID == r.ID })

@@ -1,6 +1,7 @@
 package unpack
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -432,16 +433,26 @@ func (u *unpacker) known(r *model.Resource, n *model.Node) {
 func (x *entries) activeOffline() {
 	c, r, n := x.u.c, x.r, x.n
 	switch {
+	case n.IsGuestKind() && resumes(n):
 	case n.IsGuestKind():
 		r.Failed, r.MustStop = true, true
 		action.Fence(c, n, r.ID+" is thought to be active there", false)
 	case !c.Options.FencingEnabled:
-	case n.Kind == model.RemoteNode && n.Connection != nil && !n.Connection.Failed:
+	case n.Kind == model.RemoteNode && n.Connection != nil && !n.Connection.Failed && !n.Absent:
 		n.Seen = false
 		action.Fence(c, n, r.ID+" is active there (fencing will be revoked if remote connection can be re-established elsewhere)", false)
 	default:
 		action.Fence(c, n, r.ID+" is thought to be active there", false)
 	}
+}
+
+// resumes reports whether all that a guest lacks is its connection, which is then made again without a restart.
+func resumes(n *model.Node) bool {
+	conn := n.Connection
+	if !n.Resumable || n.Reset || conn == nil || conn.Failed || conn.Launcher == nil {
+		return false
+	}
+	return !slices.ContainsFunc(conn.Launcher.Active, func(host *model.Node) bool { return host.Unclean })
 }
 
 // apply does what the policy for failures asks for (docs/policy/state.md 9.2).

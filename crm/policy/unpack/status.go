@@ -49,6 +49,10 @@ func (u *unpacker) status() {
 		} else {
 			fenced, _ := values.Integer(s.NodeFenced)
 			n.NodeFenced = fenced != 0
+			_, n.Vacant = cib.Value(s.Attributes, cib.VacantAttribute)
+			_, n.Absent = cib.Value(s.Attributes, cib.AbsentAttribute)
+			_, n.Resumable = cib.Value(s.Attributes, cib.ResumableAttribute)
+			n.ProbesDisabled = n.Vacant && n.IsGuestKind() // other services do not wait until it has booted
 		}
 	}
 
@@ -350,7 +354,7 @@ func (u *unpacker) remoteOnline(n *model.Node) {
 	switch {
 	case l != nil && l.Failed:
 		n.Online, n.Reset = false, true
-	case conn.Failed:
+	case conn.Failed, n.Absent && n.Kind == model.RemoteNode:
 		n.Online = false
 	case conn.Role <= model.RoleStopped || (l != nil && l.Role <= model.RoleStopped):
 		n.Online, n.Reset = false, false
@@ -378,6 +382,13 @@ func (u *unpacker) remoteNode(n *model.Node, s *cib.NodeState) {
 		n.Maintenance = true
 	}
 	u.discovery(n)
+	if op := n.Attributes["terminate"]; Terminates(op) && u.c.Options.FencingEnabled {
+		if op == "off" || op == "reboot" {
+			n.FenceOp = op
+		}
+		n.Vacant, n.Seen = false, true
+		action.Fence(u.c, n, "fencing was requested", false)
+	}
 }
 
 // nodeHistory reads the operation history of a node.

@@ -33,6 +33,10 @@ type Outcome struct {
 
 	// claimsCopied says that the new state has a list of claims of its own, which the entry may change in place.
 	claimsCopied bool
+	// remotesCopied says the same of the remote nodes. disconnected names those whose connection the entry has stopped, and retried
+	// those that each member may try to reach again.
+	remotesCopied         bool
+	disconnected, retried []string
 }
 
 // Failure is an operation that failed. Of a node that is fenced for it no history is left to tell of it.
@@ -100,6 +104,7 @@ func Apply(s *State, index, term uint64, data []byte) (next *State, out Outcome)
 		}
 		n.redefined(&s.Document.Config, e.Time, &out)
 	}
+	n.settleRemotes(s, e.Time, &out)
 	n.tried(out.Finished)
 	if out.DecisionNeeded || out.ConfigChanged {
 		n.StatusRevision = index
@@ -194,7 +199,7 @@ func (n *State) stateID(name string) (string, error) {
 	if c := n.Document.Config.Node(name); c != nil {
 		return c.ID, nil
 	}
-	if n.definesRemote(name) {
+	if n.Remote(name) != nil || n.definesRemote(name) {
 		return name, nil
 	}
 	return "", fmt.Errorf("no node is called %q", name)

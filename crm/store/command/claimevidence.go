@@ -56,7 +56,7 @@ func claimTarget(p *Pending) string {
 // claimDispatched sets the claim of an operation before the operation begins.
 func (n *State) claimDispatched(p *Pending, out *Outcome) {
 	node := claimTarget(p)
-	if n.Feature < Level4 || n.Member(node) == nil {
+	if n.Feature < Level4 || n.Node(node) == nil {
 		return
 	}
 	c := n.claimFor(p, node)
@@ -111,7 +111,7 @@ func (n *State) claimResult(p *Pending, r *Result, out *Outcome) {
 // claimStarted takes the result of a start, a promotion or a live migration, which has left its claim on target.
 func (n *State) claimStarted(p *Pending, r *Result, target string, out *Outcome) {
 	old := n.Claim(p.Resource, target)
-	if n.Member(target) == nil || p.Task == "migrate_to" && (!old.Holds() || old.Source != p.Node) {
+	if n.Node(target) == nil || p.Task == "migrate_to" && (!old.Holds() || old.Source != p.Node) {
 		return // the target was fenced or removed meanwhile
 	}
 	c := n.claimFor(p, target)
@@ -259,7 +259,7 @@ func migrationEnded(c *Claim, source string) {
 // again, and sets its claim again. And a resource that has left the configuration is given up if the cluster cannot stop it or is
 // not to: that is how a service is taken out of the cluster while it runs.
 func (n *State) claimForgotten(st *cib.NodeState, resource string, configured func(string) bool, out *Outcome) {
-	c, m := n.Claim(resource, st.Name), n.Member(st.Name)
+	c, m := n.Claim(resource, st.Name), n.Node(st.Name)
 	if !c.Holds() || m == nil || !m.Online {
 		return
 	}
@@ -302,7 +302,7 @@ type ConfirmStopped struct {
 
 // confirmStopped clears claims by the word of an administrator, and erases the history, so that a node which is online probes.
 func (n *State) confirmStopped(c *ConfirmStopped, out *Outcome) error {
-	m := n.Member(c.Node)
+	m := n.Node(c.Node)
 	if m == nil {
 		return fmt.Errorf("no node is called %q", c.Node)
 	}
@@ -311,7 +311,8 @@ func (n *State) confirmStopped(c *ConfirmStopped, out *Outcome) error {
 		return fmt.Errorf("%s is not thought to be active on %s", c.Resource, c.Node)
 	}
 	ed := cib.NewEditor(n.Document)
-	at := ed.Node(c.Node, NodeStateID(m.NodeID))
+	node, _ := n.stateID(c.Node)
+	at := ed.Node(c.Node, node)
 	for _, id := range resources {
 		if slices.ContainsFunc(n.Pending, func(p Pending) bool { return p.Resource == id && (p.Node == c.Node || claimTarget(&p) == c.Node) }) {
 			return fmt.Errorf("an operation of %s is under way on %s: wait for its result, or have the node fenced", id, c.Node)

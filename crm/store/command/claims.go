@@ -153,10 +153,10 @@ func (n *State) rewriteClaims(edit func(c *Claim) (keep bool)) {
 	n.Claims = list
 }
 
-// claimable reports whether an operation is one of a resource that has claims. A fence device runs nowhere, and what runs on a
-// remote or guest node ends with its connection or its container.
+// claimable reports whether an operation is one of a resource that has claims. A fence device runs nowhere, and two
+// connections to one remote node do no harm.
 func claimable(p *Pending) bool {
-	return p.Resource != "" && p.Class != "stonith" && p.RunsOn == ""
+	return p.Resource != "" && p.Class != "stonith" && p.RunsOn == "" && !p.IsConnection()
 }
 
 // claimFor returns the claim of a node on the resource of an operation, as it is or as a new one would be.
@@ -176,7 +176,7 @@ func (n *State) deriveClaims(out *Outcome) {
 		}
 		for j := range st.History {
 			h := &st.History[j]
-			if known := readHistory(h); known.active && h.Class != "stonith" {
+			if known := readHistory(h); known.active && h.Class != "stonith" && !cib.IsConnectionAgent(h.Class, h.Provider, h.Type) {
 				n.setClaim(Claim{Resource: h.ID, Node: st.Name, Promoted: known.promoted,
 					Class: h.Class, Provider: h.Provider, Type: h.Type, Digest: known.digest}, out)
 			}

@@ -1,57 +1,123 @@
 package command
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/rule"
 )
 
-// NoConnections is why the connection to a remote node, a guest or the container of a bundle is not started.
-const NoConnections = "remote and guest nodes cannot run in this cluster"
+// NoConnections is why no connection to a remote node, a guest or the container of a bundle is started below Level4.
+const NoConnections = "remote and guest nodes need feature level 4: finish the upgrade (crm cluster upgrade status)"
 
-// withoutConnections has every member answer the probe of each connection with "not installed". New ones are refused (verify.Unsupported),
-// but a stored configuration may have some. An attempt to start them would fail, and have the remote machine fenced or the guest restarted.
-func (s *State) withoutConnections(ed *cib.Editor) {
-	for _, id := range connections(s.Document.Config.Resources) {
-		// The node is known to be off, so that it is not fenced for never having been seen.
-		node := ed.Node(id, id)
-		ed.Forget(node)
-		st := ed.State(node)
-		st.RemoteNode, st.InCCM, st.NodeFenced = "true", "false", "1"
-		for _, m := range s.Members {
-			if !m.Online || m.Removed {
-				continue
-			}
-			i := ed.Node(m.Name, NodeStateID(m.NodeID))
-			h := ed.History(i, id, cib.ResourceHistory{ID: id, Class: "ocf", Provider: "pacemaker", Type: "remote"})
-			op := entryOf(&Pending{Node: m.Name, Task: "monitor", Resource: id, ExpectedRC: 7},
-				&Result{CallID: 1, RC: rcNotInstalled, Status: StatusNotInstalled, ExitReason: NoConnections})
-			op.ID = id + "_last_0"
-			ed.State(i).History[h].Operations = []cib.HistoryOp{op}
+// NotJoined is why the connection to a machine without a key is not started.
+func NotJoined(name string) string {
+	return name + ` has not joined: make a token with "crm cluster token create --remote ` + name + `", and use it there with "crm cluster join --remote"`
+}
+
+// showRemotes tells a decision what is known of remote nodes beyond their history (docs/policy/state.md 4).
+func (s *State) showRemotes(ed *cib.Editor) {
+	configured := connections(&s.Document.Config)
+	for _, name := range slices.Sorted(maps.Keys(configured)) {
+		r := s.Remote(name)
+		at := ed.Node(name, name)
+		if r != nil && r.Absent {
+			ed.SetTransient(at, cib.AbsentAttribute, "true")
+		} else if !r.Vacant() {
+			ed.SetTransient(at, cib.ResumableAttribute, "true")
 		}
+		if !r.Vacant() {
+			continue
+		}
+		switch {
+		case s.Feature < Level4:
+			s.cannotConnect(ed, name, NoConnections)
+		case r == nil && !configured[name].bundle:
+			s.cannotConnect(ed, name, NotJoined(name))
+		}
+		ed.SetTransient(at, cib.VacantAttribute, "true")
+		st := ed.State(at)
+		st.RemoteNode, st.InCCM, st.NodeFenced = "true", "false", "1"
 	}
 }
 
-// connections lists the ids of the connections that resources are or imply.
-func connections(list []*cib.Resource) (ids []string) {
-	for _, r := range list {
-		guest, _ := cib.Value(r.Meta, "remote-node")
-		switch {
-		case r.Kind == cib.Group:
-			ids = append(ids, connections(r.Members)...)
-		case r.Kind == cib.Bundle && r.Bundle != nil && len(r.Members) > 0:
-			for replica := range replicas(r.Bundle) {
-				ids = append(ids, r.ID+"-"+strconv.Itoa(replica))
-			}
-		case r.Kind != cib.Primitive:
-		case cib.IsConnectionAgent(r.Class, r.Provider, r.Type):
-			ids = append(ids, r.ID)
-		case guest != "":
-			ids = append(ids, guest)
+// cannotConnect has every member answer the probe of a connection with "not installed". An attempt to start it would fail, and have a
+// guest restarted before anybody can let it join.
+func (s *State) cannotConnect(ed *cib.Editor, name, reason string) {
+	ed.Forget(ed.Node(name, name))
+	for _, m := range s.Members {
+		if !m.Online || m.Removed {
+			continue
+		}
+		i := ed.Node(m.Name, NodeStateID(m.NodeID))
+		h := ed.History(i, name, cib.ResourceHistory{ID: name, Class: "ocf", Provider: "pacemaker", Type: "remote"})
+		op := entryOf(&Pending{Node: m.Name, Task: "monitor", Resource: name, ExpectedRC: rcNotRunning},
+			&Result{CallID: 1, RC: rcNotInstalled, Status: StatusNotInstalled, ExitReason: reason})
+		op.ID = name + "_last_0"
+		ed.State(i).History[h].Operations = []cib.HistoryOp{op}
+	}
+}
+
+// keepBundlesOnMembers bans bundles with a primitive from remote nodes and guests: only a member on the same machine reaches their containers.
+func keepBundlesOnMembers(c *cib.Configuration) {
+	var bans []cib.Constraint
+	for _, r := range c.Resources {
+		if r.Kind == cib.Bundle && len(r.Members) > 0 {
+			id := r.ID + "-on-members"
+			other := &rule.AttributeExpression{ID: id + "-kind", Attribute: "#kind", Operation: "ne", Value: "cluster", HasValue: true}
+			bans = append(bans, cib.Constraint{Kind: cib.Location, ID: id, Resource: r.ID,
+				Rules: []rule.Rule{{ID: id + "-rule", Score: "-INFINITY", Conditions: []rule.Condition{{Attribute: other}}}}})
 		}
 	}
-	return ids
+	if len(bans) > 0 {
+		c.Constraints = slices.Concat(c.Constraints, bans)
+	}
+}
+
+// connection is what the configuration says of the connection to a remote node.
+type connection struct {
+	bundle bool // the node is a container, which needs no key
+}
+
+// IsContainer reports whether a node is the container of a bundle.
+func (s *State) IsContainer(node string) bool {
+	if r := s.Remote(node); r != nil {
+		return len(r.Node.Key) == 0
+	}
+	return connections(&s.Document.Config)[node].bundle
+}
+
+// connections finds the connections that resources are or imply, by the name of their node.
+func connections(c *cib.Configuration) (found map[string]connection) {
+	add := func(name string, bundle bool) {
+		if found == nil {
+			found = map[string]connection{}
+		}
+		found[name] = connection{bundle}
+	}
+	var walk func(list []*cib.Resource)
+	walk = func(list []*cib.Resource) {
+		for _, r := range list {
+			guest, _ := cib.Value(r.Meta, "remote-node")
+			switch {
+			case r.Kind == cib.Group:
+				walk(r.Members)
+			case r.Kind == cib.Bundle && r.Bundle != nil && len(r.Members) > 0:
+				for replica := range replicas(r.Bundle) {
+					add(r.ID+"-"+strconv.Itoa(replica), true)
+				}
+			case r.Kind != cib.Primitive:
+			case cib.IsConnectionAgent(r.Class, r.Provider, r.Type):
+				add(r.ID, false)
+			case guest != "":
+				add(guest, false)
+			}
+		}
+	}
+	walk(c.Resources)
+	return found
 }
 
 // replicas is the number of containers of a bundle (docs/policy/inputs.md).

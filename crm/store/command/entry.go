@@ -50,6 +50,8 @@ const (
 	KindDivergence     Kind = 83 // a member has another history
 
 	KindTakeover Kind = 190 // a step of a move from or to Pacemaker
+
+	KindConnections Kind = 210 // what a member says of its connections to remote nodes
 )
 
 // Entry is one log entry. Exactly the body of its kind is set.
@@ -101,6 +103,8 @@ type Entry struct {
 	ConfirmStopped *ConfirmStopped `cbor:"70,keyasint,omitempty" level:"4"`
 
 	Takeover *TakeoverStep `cbor:"190,keyasint,omitempty" level:"4"`
+
+	Connections []ConnectionReport `cbor:"210,keyasint,omitempty" level:"4"`
 }
 
 // Bootstrap makes the cluster: its identity, its CA and its first member.
@@ -122,6 +126,8 @@ type MemberAdd struct {
 	Feature uint32         `cbor:"6,keyasint"`
 	// Rejoin replaces a live member of the same name and key that lost its disk: it gets a new raft id.
 	Rejoin bool `cbor:"7,keyasint,omitempty"`
+	// Remote adds a remote node or guest, which is no member and has no links.
+	Remote bool `cbor:"210,keyasint,omitempty" level:"4"`
 }
 
 // MemberRemove removes a node from the cluster for good.
@@ -196,9 +202,13 @@ type Dispatch struct {
 
 // InternalAction is an action that changes the state only: clearing fail counts, deleting history.
 type InternalAction struct {
-	Task     string `cbor:"1,keyasint"` // clear_failcount, lrm_delete, delete
+	Task     string `cbor:"1,keyasint"` // clear_failcount, lrm_delete, delete, TaskAssumeStopped
 	Resource string `cbor:"2,keyasint"`
 	Node     string `cbor:"3,keyasint"`
+	// The agent is named for TaskAssumeStopped.
+	Class    string `cbor:"210,keyasint,omitempty" level:"4"`
+	Provider string `cbor:"211,keyasint,omitempty" level:"4"`
+	Type     string `cbor:"212,keyasint,omitempty" level:"4"`
 }
 
 // Attribute sets (or with Delete removes) a transient attribute of a node. A value "value++" or "value+=N" adds to
@@ -352,6 +362,9 @@ func DecodeShown(data []byte) (*State, error) {
 	}
 	if slices.Contains(s.Claims, nil) {
 		return nil, errors.New("decode cluster state: a claim is empty")
+	}
+	if slices.Contains(s.Remotes, nil) {
+		return nil, errors.New("decode cluster state: a remote node is empty")
 	}
 	if slices.Contains(s.Changes, nil) {
 		return nil, errors.New("decode cluster state: a change record is empty")

@@ -193,6 +193,10 @@ func (n *State) down(name string, timeMS int64, out *Outcome) {
 			n.lostAgain(m, timeMS)
 		}
 		m.Online, m.Incarnation = false, 0
+		n.relayLost(name, false, out)
+	}
+	if n.Remote(name) != nil {
+		n.remoteDown(name, out)
 	}
 	n.giveUpFencing(func(p *Pending) bool { return p.Node == name && p.Target != name }, name+" is off and has not answered", timeMS, out)
 	n.dropPending(func(p *Pending) bool { return p.Node == name || p.Target == name }, out)
@@ -203,7 +207,7 @@ func (n *State) confirmDown(name, actor string, timeMS int64, out *Outcome) erro
 	if _, err := n.stateID(name); err != nil {
 		return err
 	}
-	if m := n.Member(name); m != nil && m.Online {
+	if m := n.Node(name); m != nil && m.Online {
 		return fmt.Errorf("node %s is online: it cannot be confirmed as down", name)
 	}
 	n.fencedAs(FencingRecord{Target: name, Op: "off", OK: true,

@@ -255,6 +255,12 @@ var Kinds = []KindInfo{
 		audit: func(e *Entry, data map[string]any) {
 			data["phase"], data["probe"] = string(e.Takeover.Phase), e.Takeover.Probe
 		}},
+	{Kind: KindConnections, Level: Level4, Name: "connections", Overtakes: true,
+		apply: func(n *State, e *Entry, out *Outcome) error {
+			n.connectionReports(e, out)
+			return nil
+		},
+		audit: func(e *Entry, data map[string]any) { data["reports"] = len(e.Connections) }},
 }
 
 var kindIndex = func() (index [256]uint8) {

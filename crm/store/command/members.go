@@ -50,11 +50,23 @@ func (n *State) memberAdd(a *MemberAdd, timeMS int64, out *Outcome) error {
 		if t.Node != "" && t.Node != a.Name {
 			return fmt.Errorf("the join token is for node %s, not for %s", t.Node, a.Name)
 		}
+		if t.Remote && !a.Remote {
+			return fmt.Errorf("the join token is for a remote node: join with --remote")
+		}
+		if a.Remote && !t.Remote {
+			return fmt.Errorf("the join token is for a member: make one with \"crm cluster token create --remote %s\"", a.Name)
+		}
 		n.Tokens = slices.Clone(n.Tokens)
 		n.Tokens[i].Used = a.Name
 	}
 	if a.Feature < n.Feature {
 		return fmt.Errorf("node %s runs feature level %d, the cluster is at %d: install a newer build on it", a.Name, a.Feature, n.Feature)
+	}
+	if a.Remote {
+		return n.addRemote(a, out)
+	}
+	if n.Remote(a.Name) != nil {
+		return fmt.Errorf("the node name %s is taken by a remote node; remove that first, or choose another name", a.Name)
 	}
 	if m := n.Member(a.Name); m != nil {
 		if !a.Rejoin || !bytes.Equal(m.Key, a.Key) {
@@ -146,6 +158,9 @@ func (n *State) addMember(a *MemberAdd, out *Outcome) error {
 }
 
 func (n *State) memberRemove(name string, out *Outcome) error {
+	if n.Remote(name) != nil {
+		return n.removeRemote(name, out)
+	}
 	m := n.Member(name)
 	if m == nil {
 		return fmt.Errorf("no node is called %q", name)
@@ -181,6 +196,7 @@ func (n *State) memberRemove(name string, out *Outcome) error {
 	n.Document = &d
 	n.dropPending(func(p *Pending) bool { return p.Node == name }, out)
 	n.unseal(name)
+	n.relayLost(name, false, out)
 	n.dropAttributes(name)
 	n.touch(cib.ObjectKey("node", name))
 	out.MembersChanged, out.ConfigChanged, out.DecisionNeeded = true, true, true

@@ -14,7 +14,7 @@ import (
 func (s *State) Overview() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: s.Members,
 		Revision: s.Revision, Transition: s.Transition, Pending: s.Pending, Fencing: s.Fencing, StatusRevision: s.StatusRevision, Links: s.Links,
-		Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover}
+		Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover, Remotes: s.Remotes}
 	if n := len(s.Changes); n > 0 {
 		last := *s.Changes[n-1]
 		last.Undo = nil
@@ -117,7 +117,7 @@ func (s *State) quiet() map[string]int {
 	for i := range s.Document.Status.Nodes {
 		n := &s.Document.Status.Nodes[i]
 		failed(n.Attributes)
-		m := s.Member(n.Name)
+		m := s.Node(n.Name)
 		for j := range n.History {
 			h := &n.History[j]
 			at, ok := out[h.ID]

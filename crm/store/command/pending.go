@@ -1,5 +1,25 @@
 package command
 
+import (
+	"fmt"
+	"slices"
+
+	"github.com/quorate/quorate/crm/cib"
+)
+
+// KnowsMonitor reports whether the cluster knows of a recurring monitor on a node: it was handed out, or is in the history. After a
+// cleanup the history may lack one that goes on, and a state that lacks it takes none of its results.
+func (s *State) KnowsMonitor(node string, key *RecurringKey) bool {
+	if slices.ContainsFunc(s.Pending, func(p Pending) bool {
+		return p.Node == node && p.Resource == key.Resource && p.Task == key.Task && p.IntervalMS == key.IntervalMS
+	}) {
+		return true
+	}
+	id := fmt.Sprintf("%s_%s_%d", key.Resource, key.Task, key.IntervalMS)
+	h := s.Document.Status.Node(node).Resource(key.Resource)
+	return h != nil && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool { return op.ID == id })
+}
+
 // pendingKey is what two actions must have in common to be the same; see Pending.Same.
 type pendingKey struct{ task, subject string }
 

@@ -14,7 +14,7 @@ func (n *State) handOverRenamed(before *cib.Configuration, was, now map[string]*
 	var unmanaged map[string]bool
 	var added, gone map[string][]string
 	for _, old := range slices.Clone(n.Claims) { // setClaim adds to the list
-		m, r := n.Member(old.Node), was[old.Resource]
+		m, r := n.Node(old.Node), was[old.Resource]
 		if r == nil || now[old.Resource] != nil || old.State != ClaimActive || m == nil || !m.Online {
 			continue
 		}

@@ -69,6 +69,9 @@ func instanceLimit(p *Pending) int {
 func (s *State) lapsed(node string, unfenced bool) bool {
 	m := s.Member(node)
 	lost := m != nil && !m.Online && m.Incarnation != 0
+	if r := s.Remote(node); r != nil {
+		lost = s.remoteLapsed(r, unfenced)
+	}
 	return lost && (unfenced || !cib.IsTrue(cib.EffectiveProperty(s.Document, "fencing-enabled")))
 }
 

@@ -105,6 +105,9 @@ type State struct {
 	ReservedIDs map[string]uint16 `cbor:"190,keyasint,omitempty" level:"4"`
 	// Takeover is nil unless the cluster was made by "crm migrate".
 	Takeover *Takeover `cbor:"191,keyasint,omitempty" level:"4"`
+
+	// Remotes are the remote nodes and guests that have joined, and the containers of bundles that have run. They are sorted by name.
+	Remotes []*RemoteNode `cbor:"210,keyasint,omitempty" level:"4"`
 }
 
 // Member is a full node of the cluster.
@@ -151,6 +154,8 @@ type Token struct {
 	Actor   string `cbor:"5,keyasint,omitempty"`
 	// Used is the node that joined with it. The token stays until it expires, so that who tries it again is told.
 	Used string `cbor:"6,keyasint,omitempty"`
+	// Remote says that it lets a machine join as a remote node or guest, and not as a member.
+	Remote bool `cbor:"210,keyasint,omitempty" level:"4"`
 }
 
 // ActionID names one dispatched action in the whole life of the cluster.
@@ -180,7 +185,7 @@ type Pending struct {
 	Provider   string            `cbor:"13,keyasint,omitempty"`
 	Type       string            `cbor:"14,keyasint,omitempty"`
 	Attributes map[string]string `cbor:"15,keyasint,omitempty"` // OCF parameters and CRM_meta_*
-	RunsOn     string            `cbor:"16,keyasint,omitempty"` // remote or guest node, when not Node itself
+	RunsOn     string            `cbor:"16,keyasint,omitempty"` // set by earlier releases alone: Node names a remote node itself
 
 	// Of fencing.
 	Target  string `cbor:"17,keyasint,omitempty"`

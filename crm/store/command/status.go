@@ -85,6 +85,7 @@ func (n *State) nodes(facts []NodeFact, timeMS int64, out *Outcome) error {
 					st.History, st.HasHistory = nil, false
 					n.Orphans = append(n.Orphans, orphans...)
 				}
+				n.relayLost(f.Name, m.Boot == f.Boot, out)
 				n.claimsOfNewProcess(f.Name, m.Boot != f.Boot && m.Boot != "" && f.Boot != "")
 				ed.DeleteTransient(i, "shutdown")
 				st = ed.State(i)
@@ -101,6 +102,7 @@ func (n *State) nodes(facts []NodeFact, timeMS int64, out *Outcome) error {
 			}
 			m.Online = false
 			n.lostAgain(m, timeMS)
+			n.relayLost(f.Name, true, out)
 			st.InCCM, st.CRMD = "0", "0"
 			if n.Feature >= Level2 && !n.looked(st) {
 				// It was to leave, but nobody knows what still runs there: who leaves with nothing active counts as off.
@@ -113,6 +115,7 @@ func (n *State) nodes(facts []NodeFact, timeMS int64, out *Outcome) error {
 			ed.SetTransient(i, "shutdown", seconds)
 		case NodeLeft:
 			m.Online, m.Incarnation = false, 0
+			n.relayLost(f.Name, false, out)
 			if mutant.LeaveClearsClaims {
 				n.dropClaimsOf(f.Name)
 			}
@@ -182,7 +185,7 @@ func (n *State) dispatch(d *Dispatch, timeMS int64, out *Outcome) error {
 	known, check := n.pendingIndex(len(d.Actions)), n.NewStartCheck()
 	for i := range d.Actions {
 		a := &d.Actions[i]
-		m := n.Member(a.Node)
+		m := n.Node(a.Node)
 		if m == nil || !m.Online || m.Incarnation != a.Incarnation {
 			return fmt.Errorf("%s: node %s is not the process any more that the decision knew", a.Key, a.Node)
 		}
@@ -240,7 +243,10 @@ func (n *State) internal(ed *cib.Editor, a InternalAction) error {
 	case "lrm_delete", "delete":
 		ed.DeleteHistory(i, a.Resource)
 	default:
-		return fmt.Errorf("unknown internal action %q", a.Task)
+		if a.Task != TaskAssumeStopped || n.Feature < Level4 {
+			return fmt.Errorf("unknown internal action %q", a.Task)
+		}
+		n.assumeStopped(ed, i, a)
 	}
 	return nil
 }
@@ -308,8 +314,7 @@ func (n *State) results(list []Result, timeMS int64, out *Outcome) error {
 	n.look(ed, list, &ended)
 	for i := range list {
 		r := &list[i]
-		m := n.Member(r.Node)
-		if m == nil || m.Incarnation != r.Incarnation {
+		if !n.takesResult(r, out) {
 			continue
 		}
 		at := -1
@@ -428,6 +433,9 @@ func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
 	i := ed.Node(name, id)
 	if p.Task == "cancel" {
 		n.cancelled(ed, i, p)
+		return
+	}
+	if n.Feature >= Level4 && p.IsConnection() && !n.connectionResult(p, r, out) {
 		return
 	}
 	if p.Task == "stop" && r.Status == StatusDone {
@@ -582,8 +590,8 @@ func entryID(p *Pending) string {
 
 // recurring records a changed result of a recurring monitor that runs already.
 func (n *State) recurring(ed *cib.Editor, r *Result, out *Outcome) {
-	m := n.Member(r.Node)
-	i := ed.Node(r.Node, NodeStateID(m.NodeID))
+	node, _ := n.stateID(r.Node) // the caller has found the node
+	i := ed.Node(r.Node, node)
 	st := ed.State(i)
 	at := slices.IndexFunc(st.History, func(h cib.ResourceHistory) bool { return h.ID == r.Recurring.Resource })
 	if at < 0 {

@@ -41,7 +41,7 @@ func PolicyDocument(s *State, leader string) *cib.Document {
 	s.migrations(ed)
 	s.awaited(ed)
 	s.describeRemoved(ed)
-	s.withoutConnections(ed)
+	s.showRemotes(ed)
 	d := *ed.Document()
 	armed := func(m Member) bool { _, armed := Watchdog(s, m.Name); return armed }
 	if _, relied := WatchdogTimeout(&d); relied && slices.ContainsFunc(s.Members, armed) {
@@ -53,6 +53,7 @@ func PolicyDocument(s *State, leader string) *cib.Document {
 		d.Config.Properties = append(sets, cib.AttributeSet{ID: "watchdog", Pairs: []cib.NVPair{{ID: "have-watchdog", Name: "have-watchdog", Value: "true"}}})
 	}
 	provideUnfencing(&d)
+	keepBundlesOnMembers(&d.Config)
 	if s.Held() {
 		d.Config.Properties = inMaintenance(d.Config.Properties)
 	}
@@ -192,7 +193,7 @@ func (s *State) Excerpt(resource, node string) *State {
 func (s *State) Status() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: slices.Clone(s.Members),
 		Revision: s.Revision, Transition: s.Transition, StatusRevision: s.StatusRevision, Links: s.Links, Document: StatusDocument(s.Document),
-		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover}
+		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover, Remotes: s.remotesWithoutKeys()}
 	for i := range out.Members {
 		out.Members[i].Key, out.Members[i].Seal = nil, nil
 	}

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -47,6 +48,12 @@ func (o *nodeOptions) run(rest []string) error {
 	case o.what == 'R' && !o.force:
 		return needsForce(exitUsage)
 	}
+	if o.what == 'n' && o.xml == nil {
+		if name := ownName(); name != "" {
+			o.printf("%s\n", name)
+			return nil
+		}
+	}
 	c, end, err := open()
 	if err != nil {
 		return err
@@ -54,13 +61,6 @@ func (o *nodeOptions) run(rest []string) error {
 	defer end()
 	if o.what == 'R' {
 		return c.propose(&command.Entry{Kind: command.KindMemberRemove, MemberRemove: &command.MemberRemove{Name: o.argument}})
-	}
-	if o.what == 'n' && o.xml == nil {
-		name, err := c.node("")
-		if err == nil {
-			o.printf("%s\n", name)
-		}
-		return err
 	}
 	l, err := c.local()
 	if err != nil {
@@ -77,6 +77,9 @@ func (o *nodeOptions) run(rest []string) error {
 	case 'l', 'p':
 		o.listNodes(members, l)
 		return nil
+	}
+	if l.Relay != "" && o.what != 'N' {
+		return o.remoteNode(l.Node)
 	}
 	for _, m := range members {
 		id := strconv.Itoa(int(m.NodeID))
@@ -95,9 +98,30 @@ func (o *nodeOptions) run(rest []string) error {
 	return fmt.Errorf("node %s: %w", o.argument, errNotSet)
 }
 
+// ownName is the name of this node, which a remote node knows without its cluster; "" = it cannot be had.
+func ownName() string {
+	c, end, err := openBy(func(*cluster) error { return nil })
+	if err != nil {
+		return ""
+	}
+	defer end()
+	name, _ := c.node("") // the caller finds the reason
+	return name
+}
+
+// remoteNode answers for a node whose id is its name.
+func (o *nodeOptions) remoteNode(name string) error {
+	if o.xml != nil {
+		o.xml.Empty("node-info", "nodeid", "0", "uname", name)
+	} else {
+		o.printf("%s\n", name)
+	}
+	return nil
+}
+
 // listNodes lists all members, or those of this node's partition.
 func (o *nodeOptions) listNodes(members []command.Member, l *api.Local) {
-	reached := map[string]bool{l.Node: true}
+	reached := map[string]bool{cmp.Or(l.Relay, l.Node): true}
 	for _, p := range l.Peers {
 		reached[p.Node] = inPartition(&p, l.Quorate)
 	}

@@ -25,10 +25,10 @@ func clusterLevel() *level {
 	return withPcs(&level{name: "cluster", switches: true, help: "Make, join, start and stop the cluster on this node.", commands: append([]*row{
 		{name: "init", args: "--name CLUSTER [--node NAME] [--link LINK=ADDRESS ... | -i INTERFACE ...] [--witness] [--config FILE]",
 			example: "crm cluster init --name web --node alpha --link lan=10.0.0.1", help: "make a new cluster with this node", run: (*Shell).cmdInit},
-		{name: "join", args: "TOKEN | -c MEMBER [--node NAME] [--link LINK=ADDRESS ... | -i INTERFACE ...] [--witness]", example: "crm cluster join TOKEN --node beta --link lan=10.0.0.2",
-			help: "join a cluster with a token that \"cluster token create\" made there; -c fetches one from a member by ssh", run: (*Shell).cmdJoin},
+		{name: "join", args: "TOKEN | -c MEMBER [--node NAME] [--link LINK=ADDRESS ... | -i INTERFACE ...] [--witness] [--remote [--listen ADDRESS[:PORT]]]", example: "crm cluster join TOKEN --node beta --link lan=10.0.0.2",
+			help: "join a cluster with a token that \"cluster token create\" made there; -c fetches one from a member by ssh; --remote joins as a remote node or guest", run: (*Shell).cmdJoin},
 		{name: "trace", json: true, example: "crm cluster trace", help: "show the messages that come to this node from the others, in words, until it is interrupted; the audit log has who looked", run: (*Shell).cmdClusterTrace},
-		{name: "token", json: true, args: "create [NODE] [--lifetime TIME] | list | revoke ID", example: "crm cluster token create beta", help: "make, list or revoke join tokens", run: (*Shell).cmdToken},
+		{name: "token", json: true, args: "create [NODE] [--remote] [--lifetime TIME] | list | revoke ID", example: "crm cluster token create beta", help: "make, list or revoke join tokens", run: (*Shell).cmdToken},
 		{name: "start", args: "[--all | NODE ...]", example: "crm cluster start --all", help: "start the daemon on this node, or on others by ssh", run: (*Shell).cmdStart},
 		{name: "stop", args: "[--all | NODE ...]", example: "crm cluster stop --all", help: "move all resources off this node and stop its daemon; --all stops the whole cluster, named nodes are reached by ssh", run: (*Shell).cmdStop},
 		{name: "restart", args: "[--all | NODE ...]", example: "crm cluster restart --all", help: "stop and start the daemon on this node, or on others by ssh, one after the other", run: (*Shell).cmdRestart},
@@ -136,8 +136,12 @@ func (s *Shell) cmdJoin(c *call) error {
 	if err := s.ensureDaemon(c.ctx, cl); err != nil {
 		return err
 	}
-	if err := cl.Join(c.ctx, api.JoinRequest{Token: token, Node: j.node, Links: j.links, Witness: j.witness}); err != nil {
+	if err := cl.Join(c.ctx, api.JoinRequest{Token: token, Node: j.node, Links: j.links, Witness: j.witness, Remote: j.remote, Listen: j.listen}); err != nil {
 		return explain(err)
+	}
+	if j.remote {
+		s.printf("%s has joined as a remote node. A member connects to it once its connection or its virtual machine is configured.\n", j.node)
+		return nil
 	}
 	s.printf("%s has joined the cluster.\n", j.node)
 	// Whoever looks next wants to see the cluster, and not a node that has heard nothing yet.
@@ -162,7 +166,7 @@ func (s *Shell) cmdToken(c *call) error {
 	}
 	switch what {
 	case "create":
-		req := api.TokenRequest{Lifetime: int64(j.lifetime / time.Second)}
+		req := api.TokenRequest{Lifetime: int64(j.lifetime / time.Second), Remote: j.remote}
 		switch len(j.rest) {
 		case 0:
 		case 1:

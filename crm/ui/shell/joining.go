@@ -21,7 +21,8 @@ type joining struct {
 	name, node, config string
 	member             string // that is asked for a token by ssh
 	links              []api.Link
-	witness            bool
+	witness, remote    bool
+	listen             string
 	lifetime           time.Duration
 	rest               []string
 }
@@ -55,7 +56,7 @@ func (c *call) joining() (*joining, error) {
 		switch name {
 		case "--unicast", "--quiet", "--no-overwrite-sshkey": // so it is anyway
 			continue
-		case "--name", "--node", "--link", "--config", "--lifetime", "--interface", "--cluster-node":
+		case "--name", "--node", "--link", "--config", "--lifetime", "--interface", "--cluster-node", "--listen":
 			if !has {
 				if i+1 >= len(c.args) {
 					return nil, c.usage("%s needs a value", a)
@@ -63,6 +64,12 @@ func (c *call) joining() (*joining, error) {
 				i++
 				value = c.args[i]
 			}
+		case "--remote":
+			if c.cmd.name != "join" && c.cmd.name != "token" {
+				return nil, c.usage("%s is for join and token create", a)
+			}
+			j.remote = true
+			continue
 		case "--witness":
 			j.witness = true
 			continue
@@ -93,6 +100,8 @@ func (c *call) joining() (*joining, error) {
 				link += strconv.Itoa(len(j.links) + 1)
 			}
 			j.links = append(j.links, api.Link{Name: link, Address: address})
+		case "--listen":
+			j.listen = value
 		case "--config":
 			j.config = value
 		case "--lifetime":
@@ -108,6 +117,9 @@ func (c *call) joining() (*joining, error) {
 			}
 			j.links = append(j.links, api.Link{Name: link, Address: address})
 		}
+	}
+	if j.listen != "" && (!j.remote || c.cmd.name != "join") {
+		return nil, c.usage("--listen is for join --remote")
 	}
 	return j, nil
 }
@@ -143,7 +155,11 @@ func (s *Shell) fetchToken(c *call, j *joining) error {
 	if wrong := wrongName(j.node); wrong != "" {
 		return failf("bad-value", "%s", wrong)
 	}
-	out, err := remoteOutput(c.ctx, j.member, "crm cluster token create "+j.node, nil)
+	create := "crm cluster token create " + j.node
+	if j.remote {
+		create += " --remote"
+	}
+	out, err := remoteOutput(c.ctx, j.member, create, nil)
 	if words := strings.Fields(string(out)); len(words) > 0 {
 		j.rest = words[len(words)-1:] // a login script may have greeted first
 	}
@@ -192,6 +208,9 @@ func (j *joining) complete(cluster bool, ask asker) error {
 			return err
 		}
 		j.node, _, _ = strings.Cut(host, ".")
+	}
+	if j.remote {
+		return nil
 	}
 	var found []string
 	if len(j.links) == 0 {

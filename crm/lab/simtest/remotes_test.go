@@ -1,0 +1,183 @@
+package simtest
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/store/command"
+)
+
+// TestRemotes runs seeds with remote nodes, a guest and a bundle under all faults.
+func TestRemotes(t *testing.T) {
+	for seed := uint64(1); seed <= 6; seed++ {
+		cfg := usual(seed)
+		cfg.Remotes, cfg.Nodes = true, 2+int(seed%3)
+		fail(t, simulate(t, cfg), cfg)
+	}
+}
+
+// withRemotes plays a script on three members and on two, with "far" on r1 and "guested" on g1.
+func withRemotes(t *testing.T, script func(w *world)) {
+	t.Helper()
+	for seed := uint64(1); seed <= 2; seed++ {
+		cfg := Config{Seed: seed, Nodes: 4 - int(seed), Remotes: true, Verbose: *debugFlag, script: func(w *world) {
+			w.run(w.now + 25*time.Second) // until no node counts as booting
+			if w.holder("far").name != "r1" || w.holder("guested").name != "g1" {
+				w.violate("script", "far is on %s and guested on %s", w.holder("far").name, w.holder("guested").name)
+				return
+			}
+			script(w)
+		}}
+		fail(t, simulate(t, cfg), cfg)
+	}
+}
+
+// keepsRunning runs for a time in which a service on a remote machine must neither stop nor start, and no such machine may be fenced.
+func (w *world) keepsRunning(name, service string, d time.Duration) {
+	m := w.machineByName(name)
+	boot, stops, began, fences := m.boot, m.service(service).stops, w.ledger.row(service).began, len(w.power.log)
+	w.run(w.now + d)
+	fenced := slices.ContainsFunc(w.power.log[fences:], func(f fencing) bool { return f.target == name })
+	if fenced || m.boot != boot || m.service(service).stops != stops || w.ledger.row(service).began != began || !m.online(w.newestState()) {
+		w.tellStatus()
+		w.violate("script", "%s on %s was disturbed: fenced %v, online %v", service, name, fenced, m.online(w.newestState()))
+	}
+}
+
+// prefer has a resource want a node.
+func (w *world) prefer(resource, node string) {
+	w.operator.do("preference", func(s *command.State) *command.Entry {
+		k := &cib.Constraint{Kind: cib.Location, ID: "prefer", Resource: resource, Node: node, Score: "INFINITY"}
+		return config(s, cib.Change{Kind: cib.KindConstraint, ID: k.ID, Object: &cib.Object{Constraint: k}})
+	}, nil)
+}
+
+// movesWithin wants a service to run on another machine in time.
+func (w *world) movesWithin(service string, from *machine, limit time.Duration) {
+	w.run(w.now + limit)
+	if holders := w.ledger.holders(service); len(holders) != 1 || holders[0] == from.name {
+		w.tellStatus()
+		w.violate("script", "%s is on %v, %v after the fault of %s", service, holders, limit, from.name)
+	}
+}
+
+func TestRemote_ServicesOutliveTheirConnection(t *testing.T) {
+	for name, fault := range map[string]func(w *world, m *machine){
+		"it is moved": func(w *world, m *machine) { w.operator.ban("r1", w.relayOf(m).name, true) },
+		"its member alone does not reach it": func(w *world, m *machine) {
+			w.cutRemote(m, 30*time.Second, w.relayOf(m))
+		},
+		"the target of a move does not reach it": func(w *world, m *machine) {
+			relay := w.relayOf(m)
+			w.cutRemote(m, 30*time.Second, w.machines[(relay.index+1)%len(w.machines)])
+			w.prefer("r1", w.machines[(relay.index+1)%len(w.machines)].name)
+		},
+		"its member loses power": func(w *world, m *machine) { w.powerLossOf(w.relayOf(m)) },
+		"its member stops":       func(w *world, m *machine) { w.leave(w.relayOf(m)) },
+		"the daemon of its member is killed": func(w *world, m *machine) {
+			relay := w.relayOf(m)
+			relay.kill(true)
+			relay.restart(100 * time.Millisecond)
+		},
+		"its own daemon is killed": func(_ *world, m *machine) { m.killRemote(); m.restart(100 * time.Millisecond) },
+		"all is refreshed": func(w *world, _ *machine) {
+			w.operator.once("refresh", &command.Entry{Kind: command.KindForget, Forget: &command.Forget{}})
+			w.operator.cleaned = w.now
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRemotes(t, func(w *world) {
+				fault(w, w.machineByName("r1"))
+				w.keepsRunning("r1", "far", 25*time.Second)
+			})
+		})
+	}
+}
+
+func TestRemote_IsFencedAndComesBack(t *testing.T) {
+	for name, fault := range map[string]func(w *world, m *machine){
+		"frozen":        func(_ *world, m *machine) { m.pauseRemote(time.Hour) },
+		"cut":           func(w *world, m *machine) { w.cutRemote(m, 8*time.Second, w.machines...) },
+		"without power": func(_ *world, m *machine) { m.powerOff("it loses power") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRemotes(t, func(w *world) {
+				w.thinking = time.Millisecond
+				m := w.machineByName("r1")
+				fault(w, m)
+				w.movesWithin("far", m, 4500*time.Millisecond)
+				w.run(w.now + 35*time.Second)
+				if len(w.power.log) != 1 || !m.online(w.newestState()) || w.holder("far") != m {
+					w.tellStatus()
+					w.violate("script", "fencings: %v; far is on %s", w.power.log, w.holder("far").name)
+				}
+			})
+		})
+	}
+}
+
+func TestRemote_StopsInOrder(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m := w.machineByName("r1")
+		m.noProcess = true
+		m.leaveRemote()
+		w.movesWithin("far", m, 12*time.Second)
+		// Its connection is being tried again, and no service waits for that.
+		w.holder("db3").service("db3").broken = true
+		w.run(w.now + 9*time.Second)
+		if m.remote.process != nil || !w.provided("db3") {
+			w.tellStatus()
+			w.violate("script", "r1 has ended: %v, db3 works: %v", m.remote.process == nil, w.provided("db3"))
+		}
+		w.run(w.now + 90*time.Second) // until it has failed on all members
+		if len(w.power.log) > 0 {
+			w.violate("script", "fencings: %v", w.power.log)
+		}
+		m.noProcess = false
+		m.start()
+	})
+}
+
+func TestGuest_IsUndisturbed(t *testing.T) {
+	t.Run("by its live migration", func(t *testing.T) {
+		withRemotes(t, func(w *world) {
+			w.migrates = 15 * time.Second // and it stands still meanwhile
+			host := w.holder(guestLauncher)
+			w.operator.ban(guestLauncher, host.name, true)
+			w.keepsRunning("g1", "guested", 30*time.Second)
+			if w.migrates = 0; w.holder(guestLauncher) == host {
+				w.violate("script", "the guest has not moved")
+			}
+		})
+	})
+	for name, service := range map[string]string{"g1": "guested", "box-0": "boxed"} {
+		t.Run("by a new daemon on the host of "+name, func(t *testing.T) {
+			withRemotes(t, func(w *world) {
+				host := w.machineByName(name).remote.host
+				host.kill(true)
+				host.restart(100 * time.Millisecond)
+				w.keepsRunning(name, service, 20*time.Second)
+			})
+		})
+	}
+}
+
+func TestGuest_IsFencedByItsStop(t *testing.T) {
+	for name, service := range map[string]string{"g1": "guested", "box-0": "boxed"} {
+		withRemotes(t, func(w *world) {
+			m := w.machineByName(name)
+			boot := m.boot
+			m.pauseRemote(time.Hour)
+			w.run(w.now + 25*time.Second)
+			if m.boot != boot+1 || len(w.power.log) > 0 || !w.provided(service) {
+				w.tellStatus()
+				w.violate("script", "%s has booted %d times, fencings: %v, services: %s", name, m.boot-boot, w.power.log,
+					strings.Join(slices.Sorted(maps.Keys(m.services)), " "))
+			}
+		})
+	}
+}
