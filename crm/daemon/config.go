@@ -46,7 +46,7 @@ func (p Paths) Socket() string { return filepath.Join(p.Run, "api.sock") }
 // of their own are machines of their own, which must not take each other's state files for theirs. "" = the agents'
 // default.
 func (p Paths) agentState() string {
-	if p.Root == "" {
+	if p.Root == "" || inContainer() {
 		return ""
 	}
 	return filepath.Join(p.Run, "agents")

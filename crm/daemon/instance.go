@@ -214,7 +214,6 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.loop.onDeferred = d.deferred.set
 	d.relayNotifications()
 	d.relay = newRelay(d)
-	d.loop.equip = func(req *agents.Request) error { return p.equipContainer(req, cfg.ToolDir) }
 	peer.Handle(d.peers, peer.MaxNotice, func(_ context.Context, _ membership.NodeID, n *deferredNotice) {
 		d.deferred.take(n, time.Now())
 	}, peer.KindDeferred)

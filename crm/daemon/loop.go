@@ -78,7 +78,6 @@ type loop struct {
 	onDecision   func(controller.DecisionRecord)
 	onPeerNotice func(node.PeerNotice)
 	onRemote     func(*node.Output)                      // takes what concerns remote nodes; must not block
-	equip        func(*agents.Request) error             // completes the request for a container
 	onAlerts     func(*cib.Configuration, []alert.Event) // must not block
 	onStart      func(*agents.Request)
 	spared       func(*agents.Request) bool                    // whether it is not to be carried out now
@@ -357,7 +356,7 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 				l.n.RunFinished(l.now(), time.Now(), agents.Refused(req, agents.StatusError, agents.RCGeneric, "not run: this node is cut off for a drill, and those whom it does not hear are well"))
 				continue
 			}
-			if err := l.startRun(req); err != nil {
+			if err := l.run.Start(req); err != nil {
 				l.n.RunFinished(l.now(), time.Now(), agents.Refused(req, agents.StatusError, agents.RCGeneric, err.Error()))
 			}
 		}
@@ -412,15 +411,6 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		}
 	}
 	return nil
-}
-
-func (l *loop) startRun(req agents.Request) error {
-	if l.equip != nil {
-		if err := l.equip(&req); err != nil {
-			return err
-		}
-	}
-	return l.run.Start(req)
 }
 
 // attachSecrets adds the stored secrets that the parameters of a request refer to. The runner opens them.

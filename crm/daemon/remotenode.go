@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/agents/bundle"
 	"github.com/quorate/quorate/agents/runner"
 	"github.com/quorate/quorate/crm/daemon/remotewire"
 	"github.com/quorate/quorate/crm/node"
@@ -75,8 +76,15 @@ func openRemoteNode(ctx context.Context, p *process) (*remoteNode, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.n, err = remote.NewNode(remote.Hello{Incarnation: uint64(incarnation), Boot: bootID()}); err != nil {
+	hello := remote.Hello{Incarnation: uint64(incarnation), Boot: bootID()}
+	if inContainer() {
+		hello.Boot = machineBoot()
+	}
+	if r.n, err = remote.NewNode(hello); err != nil {
 		return nil, err
+	}
+	if inContainer() {
+		r.n.InContainer()
 	}
 	r.ctx, r.stop = context.WithCancelCause(ctx)
 	r.timer = time.AfterFunc(time.Hour, func() { r.step(func(membership.Instant) {}) })
@@ -106,7 +114,7 @@ func (r *remoteNode) Run() error {
 // listen waits for an address that the machine does not have yet, as at boot.
 func (r *remoteNode) listen() (net.Listener, error) {
 	if inContainer() {
-		return listenInContainer()
+		return bundle.Listen()
 	}
 	for said := false; ; said = true {
 		l, err := (&net.ListenConfig{}).Listen(r.ctx, "tcp", r.identity().Listen)

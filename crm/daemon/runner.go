@@ -21,6 +21,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/alert"
+	"github.com/quorate/quorate/agents/bundle"
 	"github.com/quorate/quorate/agents/lsb"
 	"github.com/quorate/quorate/agents/ocf"
 	"github.com/quorate/quorate/agents/runner"
@@ -77,6 +78,14 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if err := errors.Join(subprocess.Seal(), noCoreDumps()); err != nil {
 		return err
 	}
+	if inContainer() {
+		lock, err := bundle.Enter()
+		if err != nil {
+			return err
+		}
+		defer func() { _ = lock.Close() }()
+		o.Root = bundle.Root
+	}
 	p := PathsOf(o.Root)
 	outliveLogReader()
 	// The one before may have been killed with the daemon, and this start may fail.
@@ -87,6 +96,9 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	cfg, err := LoadConfig(p.ConfigFile())
 	if err != nil {
 		return err
+	}
+	if inContainer() {
+		cfg.Environment = containerEnvironment(os.Environ(), cfg.Environment)
 	}
 	log := newLogger("runner", cfg)
 	cred, err := nodeUser(cfg)
@@ -235,6 +247,10 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		closeSocket()
 		err = &ConfigError{cfg.fenced(ctx, p, end.Code == exitPanic, run, launcher, keeper, log)}
 	}
+	if inContainer() {
+		closeSocket()
+		stopInContainer(ctx, run, log)
+	}
 	if err := notify("STOPPING=1"); err != nil {
 		log.Warn("systemd is not notified of the stop", "error", err)
 	}
@@ -259,7 +275,7 @@ func nodeEnvironment(o Options) []string {
 	if o.Root != "" {
 		env = append(env, "QUORATE_ROOT="+o.Root)
 	}
-	for _, name := range []string{"GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK", containerVariable} {
+	for _, name := range []string{"GOGC", "GOMAXPROCS", "GOMEMLIMIT", "GOTRACEBACK"} {
 		if v, ok := os.LookupEnv(name); ok {
 			env = append(env, name+"="+v)
 		}
@@ -438,7 +454,7 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	if err != nil {
 		return nil, err
 	}
-	return runner.New(runner.Config{Watchdog: dog, Started: started, Fencings: p.fencingsDir(), Host: host, Classes: map[string]agents.Agent{agents.ClassOCF: ocfAgent, agents.ClassFence: fenceAgent,
+	return runner.New(runner.Config{Watchdog: dog, Started: started, Fencings: p.fencingsDir(), Host: host, Classes: map[string]agents.Agent{agents.ClassOCF: withBundles(ocfAgent, p, cfg, user), agents.ClassFence: fenceAgent,
 		agents.ClassLSB: scripts, agents.ClassAlert: alerts, agents.ClassSystemd: units, agents.ClassService: service.New(units, scripts)},
 		MayStart: func(agent agents.Ref, program subprocess.Program) error {
 			return cfg.RequireTested.check(p, agent, program)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/quorate/quorate/agents/bundle"
 	"github.com/quorate/quorate/agents/subprocess"
 	"github.com/quorate/quorate/crm/base/atomicfile"
 )
@@ -42,6 +43,9 @@ func hasTools(dir string) bool {
 // crm beside quorated and none of these names, so the daemon makes them in a folder of its own. It takes a copy of crm,
 // because agents that run as other users may not reach the original. With an error the folder lacks the tools.
 func provideTools(p Paths, configured string, launcher *subprocess.Launcher) (string, error) {
+	if inContainer() {
+		return bundle.ToolDir, linkNames(bundle.ToolDir, launcher)
+	}
 	source := configured
 	if configured == systemTools {
 		source = programDir()
@@ -62,7 +66,7 @@ func provideTools(p Paths, configured string, launcher *subprocess.Launcher) (st
 	return dir, nil
 }
 
-// linkTools copies crm into a folder, and has it make its other names there: only crm knows them.
+// linkTools copies crm into a folder, with its other names.
 func linkTools(crm, dir string, launcher *subprocess.Launcher) error {
 	program, err := os.ReadFile(crm)
 	if err != nil {
@@ -80,7 +84,13 @@ func linkTools(crm, dir string, launcher *subprocess.Launcher) error {
 			return err
 		}
 	}
-	child, err := launcher.StartChild(subprocess.ChildSpec{Path: copied, Args: []string{"--link-tools", dir}})
+	return linkNames(dir, launcher)
+}
+
+// linkNames has the crm in a folder make its other names there: only crm knows them.
+func linkNames(dir string, launcher *subprocess.Launcher) error {
+	crm := filepath.Join(dir, "crm")
+	child, err := launcher.StartChild(subprocess.ChildSpec{Path: crm, Args: []string{"--link-tools", dir}})
 	if err != nil {
 		return err
 	}

@@ -18,6 +18,8 @@ const (
 	runnerHangs = 10 * time.Second
 	// leaveAlone is how long a node that is asked to stop waits for a member to connect.
 	leaveAlone = 10 * time.Second
+	// containerAlone is the same in a container, whose host connects at once or not at all. Its engine kills it after 10 s.
+	containerAlone = 500 * time.Millisecond
 	// leastHeartbeat bounds what a relay can ask for.
 	leastHeartbeat = 10 * time.Millisecond
 	// maxResults bounds the results of one message, and of one log entry.
@@ -39,6 +41,7 @@ type Node struct {
 	inUse     bool // resources may run here
 	leaving   bool
 	alone     membership.Instant // since when it leaves without a connection; 0 = it does not
+	patience  time.Duration      // how long it does that
 	asking    bool               // the runner has not answered the last ping
 	nextLook  membership.Instant
 	unanswers int // looks at which it had not
@@ -74,8 +77,11 @@ type Message struct {
 // NewNode makes the state machine of a process.
 func NewNode(hello Hello) (*Node, error) {
 	exec, err := executor.New(executor.Config{Incarnation: membership.Incarnation(hello.Incarnation)})
-	return &Node{hello: hello, exec: exec}, err
+	return &Node{hello: hello, exec: exec, patience: leaveAlone}, err
 }
+
+// InContainer says that the node is the container of a bundle.
+func (n *Node) InContainer() { n.patience = containerAlone }
 
 // Adopt tells of the runs of an earlier process, and whether it has left resources active. Nothing runs before it is called.
 func (n *Node) Adopt(now membership.Instant, runs []executor.Running, active bool) {
@@ -172,7 +178,7 @@ func (n *Node) NextTick() membership.Instant {
 		}
 	}
 	if n.alone != 0 {
-		next = min(next, n.alone.Add(leaveAlone))
+		next = min(next, n.alone.Add(n.patience))
 	}
 	return next
 }
@@ -196,7 +202,7 @@ func (n *Node) Ready(now membership.Instant, wall time.Time) NodeOutput {
 	case n.alone == 0:
 		n.alone = max(now, 1)
 	}
-	n.out.Left = n.leaving && (!n.inUse || n.alone != 0 && now >= n.alone.Add(leaveAlone))
+	n.out.Left = n.leaving && (!n.inUse || n.alone != 0 && now >= n.alone.Add(n.patience))
 	out := n.out
 	n.out = NodeOutput{}
 	return out
