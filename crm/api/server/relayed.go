@@ -146,13 +146,17 @@ func (w *recorder) answer() *RelayedAnswer {
 }
 
 // reportsForItself reports whether an entry of a remote node changes nothing but its own attributes. A container may also change those of
-// its host, where agents keep them with container-attribute-target=host.
+// its host, where agents keep them with container-attribute-target=host, and what is named after its primitive.
 func reportsForItself(st *command.State, node string, e *command.Entry) bool {
 	own := func(name string) bool {
 		r := st.Remote(node)
 		return r != nil && (name == node || name == r.Relay && st.IsContainer(node))
 	}
+	primitive := primitiveIn(st, node)
 	plain := func(owner, name string) bool {
+		if !own(owner) && !namedAfter(primitive, name) {
+			return false
+		}
 		order := (&command.Attribute{Name: name}).Orders() && (name != "standby" || owner != node)
 		return !order && !strings.HasPrefix(name, "#") && (owner == node || !strings.HasPrefix(name, "fail-count-"))
 	}
@@ -160,12 +164,15 @@ func reportsForItself(st *command.State, node string, e *command.Entry) bool {
 	case node == "":
 		return false
 	case e.Kind == command.KindAttributes:
-		return !slices.ContainsFunc(e.Attributes, func(a command.Attribute) bool { return !own(a.Node) || !plain(a.Node, a.Name) })
+		return !slices.ContainsFunc(e.Attributes, func(a command.Attribute) bool { return !plain(a.Node, a.Name) })
 	case e.Kind != command.KindConfig || e.Config == nil || len(e.Config.Changes) != 1 || len(e.Config.Secrets) > 0:
 		return false
 	}
 	c := &e.Config.Changes[0]
-	if c.Kind != cib.KindNode || !own(c.ID) || c.Object == nil || c.Object.Node == nil {
+	if c.Kind == cib.KindProperties {
+		return changesOwnProperties(st, primitive, c)
+	}
+	if c.Kind != cib.KindNode || !own(c.ID) && (primitive == nil || st.Node(c.ID) == nil) || c.Object == nil || c.Object.Node == nil {
 		return false
 	}
 	before := st.Document.Config.Node(c.ID)
