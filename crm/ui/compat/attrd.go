@@ -117,7 +117,7 @@ func (o *attrdOptions) names() (names []string, err error) {
 		return nil, err
 	}
 	defer end()
-	node, err := c.node(o.node)
+	node, err := c.attributeOwner(o.node)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func (o *attrdOptions) query() error {
 		return coded(exitNoSuch, "Could not query value of %s: attribute does not exist", o.name)
 	}
 	if !o.all {
-		node, err := c.node(o.node)
+		node, err := c.attributeOwner(o.node)
 		if err != nil {
 			return err
 		}

@@ -67,6 +67,21 @@ func TestAttrd_OldDaemon(t *testing.T) {
 	}
 }
 
+// Decisions read the attributes of such a resource on the host, so an agent that names no node has to write them there.
+func TestAttrd_ContainerAttributeTarget(t *testing.T) {
+	got := proposals(t)
+	t.Setenv("OCF_RESKEY_CRM_meta_physical_host", "host")
+	for _, c := range []struct{ target, args, want string }{{"host", "", "host"}, {"host", " -N n1", "n1"}, {"", "", "n1"}} {
+		t.Setenv("OCF_RESKEY_CRM_meta_container_attribute_target", c.target)
+		if code, _, errs := runTool(t, "attrd_updater -n a -U 1"+c.args); code != 0 {
+			t.Fatalf("%+v: exit %d, %q", c, code, errs)
+		}
+		if node := (<-got).Attributes[0].Node; node != c.want {
+			t.Errorf("%+v: the attribute is one of %q", c, node)
+		}
+	}
+}
+
 // An agent must not fail because the leader did. What adds to a value cannot be sent again.
 func TestAttrd_LeaderLost(t *testing.T) {
 	for args, want := range map[string]struct{ sent, code int }{

@@ -184,7 +184,7 @@ func (o *attributeOptions) work(section string) error {
 	}
 	defer end()
 	if section == "nodes" || section == "status" {
-		if o.node, err = c.node(o.node); err != nil {
+		if o.node, err = c.attributeOwner(o.node); err != nil {
 			return err
 		}
 	}

@@ -161,7 +161,7 @@ func changeTransient(a command.Attribute, node string) error {
 		}
 	}
 	if !a.Write && !a.KeepValue {
-		a.Node, err = c.node(node)
+		a.Node, err = c.attributeOwner(node)
 	}
 	if err == nil {
 		err = c.setTransient(a)
@@ -200,6 +200,16 @@ func namedNode(name string) string {
 		return name
 	}
 	return os.Getenv("OCF_RESKEY_CRM_meta_on_node")
+}
+
+// attributeOwner is node for the attributes of an agent. With container-attribute-target=host decisions read them on the host of its
+// container or guest, so they are kept there.
+func (c *cluster) attributeOwner(name string) (string, error) {
+	host := os.Getenv("OCF_RESKEY_CRM_meta_physical_host")
+	if host != "" && namedNode(name) != name && strings.EqualFold(os.Getenv("OCF_RESKEY_CRM_meta_container_attribute_target"), "host") {
+		return host, nil
+	}
+	return c.node(name)
 }
 
 // node returns name, or when it is empty the node on which the tool runs: an agent's node, or the daemon's.
