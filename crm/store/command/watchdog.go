@@ -93,7 +93,7 @@ func Watchdog(s *State, node string) (time.Duration, bool) {
 // DiskWaitParameter tells DiskAgent how long the watchdog of the target takes, as that has reported it. It waits so long at least.
 const DiskWaitParameter = "target_watchdog"
 
-// Unguarded names the members that may run something and could outlive a fencing by that type of agent. A slot on the shared disk says nothing
+// Unguarded names the nodes that may run something and could outlive a fencing by that type of agent. A slot on the shared disk says nothing
 // about that: it stays when the node's watchdog is broken, or it does not look at the disk any more.
 func Unguarded(s *State, agent string) (names []string) {
 	if !NeedsGuard(s, agent) {
@@ -105,6 +105,9 @@ func Unguarded(s *State, agent string) (names []string) {
 		if !m.Removed && mayRun && !GuardOf(s, m.Name).Disk {
 			names = append(names, m.Name)
 		}
+	}
+	for _, r := range s.Remotes { // none has a watchdog, or reads the disk
+		names = append(names, r.Node.Name)
 	}
 	return names
 }

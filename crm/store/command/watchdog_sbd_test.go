@@ -17,4 +17,8 @@ func TestUnguarded_Sbd(t *testing.T) {
 	if got := Unguarded(c.s, "fence_sbd"); !slices.Equal(got, []string{"beta"}) {
 		t.Errorf("Unguarded() = %v, want beta", got)
 	}
+	c.must(joinRemote("r", ""))
+	if got := Unguarded(c.s, DiskAgent); !slices.Equal(got, []string{"beta", "r"}) {
+		t.Errorf("Unguarded() = %v, want the remote node too: it does not read the disk", got)
+	}
 }
