@@ -26,6 +26,9 @@ type Need struct {
 // judge answers for a change of the configuration: each object that it changes is allowed by the rights that this change of it
 // needs, or by permissions for elements of the XML.
 func (p *Policy) judge(id Identity, d *Difference) (rule string, err error) {
+	if !p.Literal {
+		d = d.withRemoteEntries()
+	}
 	grants := p.Grants(id)
 	var refused []int // changes
 	for i := range d.Changes {
@@ -84,6 +87,29 @@ func (p *Policy) judge(id Identity, d *Difference) (rule string, err error) {
 		return "", &DeniedError{Identity: id, Verb: ConfigWrite, Detail: "no permission to write " + path}
 	}
 	return "permissions of " + id.Name(), nil
+}
+
+// withRemoteEntries returns the difference as if each remote node that gets an entry in the list of nodes had had an empty one. Its first
+// attribute then needs the same rights as any later one.
+func (d *Difference) withRemoteEntries() *Difference {
+	out := d
+	for i := range d.Changes {
+		c := &d.Changes[i]
+		if c.Kind != cib.KindNode || c.Object == nil || c.Object.Node == nil || d.Before.Config.Node(c.ID) != nil {
+			continue
+		}
+		remote := d.Before.Config.RemoteNode(c.ID)
+		if remote == nil || remote.Name != c.ID || len(c.Object.Node.Attributes) == 0 {
+			continue
+		}
+		if out == d {
+			before := *d.Before
+			out = &Difference{Before: &before, After: d.After, Changes: slices.Clone(d.Changes), Sealed: d.Sealed}
+		}
+		out.Before.Config.Enter(remote.Entry())
+		out.Changes[i].Place, out.Changes[i].After = cib.PlaceKeep, ""
+	}
+	return out
 }
 
 // needs says which rights one change asks for: the smallest ones that cover all that it really changes.

@@ -20,17 +20,34 @@ func FindResource(doc *cib.Document, id string) (*cib.Resource, error) {
 	return nil, missing
 }
 
-// FindNode returns the configured node of a name, in any case, or a *NotFoundError.
+// FindNode returns the node of a name, in any case, or a *NotFoundError. A remote node may have no entry in the document, so who
+// sets an attribute passes the result to cib.Configuration.Enter.
 func FindNode(doc *cib.Document, name string) (*cib.Node, error) {
-	missing := &NotFoundError{Kind: "node", Name: name}
 	for i := range doc.Config.Nodes {
 		n := &doc.Config.Nodes[i]
 		if name != "" && strings.EqualFold(n.Name, name) {
 			return n, nil
 		}
-		missing.Known = append(missing.Known, n.Name)
 	}
-	return nil, missing
+	if remote := doc.Config.RemoteNode(name); remote != nil {
+		return remote.Entry(), nil
+	}
+	return nil, &NotFoundError{Kind: "node", Name: name, Known: NodeNames(doc)}
+}
+
+// NodeNames names the configured nodes, and then those that resources provide.
+func NodeNames(doc *cib.Document) (names []string) {
+	listed := map[string]bool{}
+	for i := range doc.Config.Nodes {
+		names = append(names, doc.Config.Nodes[i].Name)
+		listed[doc.Config.Nodes[i].Name] = true
+	}
+	for _, n := range doc.Config.RemoteNodes() {
+		if !listed[n.Name] {
+			names = append(names, n.Name)
+		}
+	}
+	return names
 }
 
 // Primitives returns the primitives that a resource is or has in it. The id is that of the configuration or of an instance.

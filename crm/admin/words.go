@@ -22,3 +22,11 @@ func Clock(t time.Time) string {
 	}
 	return t.Format(time.TimeOnly)
 }
+
+// Task names an operation of the history for people. A failure that no recurring monitor has reported is recorded as "asyncmon".
+func Task(operation string) string {
+	if operation == "asyncmon" {
+		return "monitor"
+	}
+	return operation
+}

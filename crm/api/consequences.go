@@ -122,21 +122,46 @@ func statusOf(doc *cib.Document, node string, likely int) *cib.NodeState {
 }
 
 func (d *differ) modes(before, after *cib.Document) {
+	configured := !same(before.Config.Nodes, after.Config.Nodes)
 	for i := range after.Config.Nodes {
-		n, at := &after.Config.Nodes[i], i
-		if at >= len(before.Config.Nodes) || before.Config.Nodes[at].Name != n.Name {
-			if at = slices.IndexFunc(before.Config.Nodes, func(x cib.Node) bool { return x.Name == n.Name }); at < 0 {
-				continue
-			}
-		}
-		old := &before.Config.Nodes[at]
-		had, has := statusOf(before, n.Name, i).Attributes, statusOf(after, n.Name, i).Attributes
-		if same(old.Attributes, n.Attributes) && same(had, has) {
+		n := &after.Config.Nodes[i]
+		if n.Type == "remote" && !configured {
 			continue
 		}
-		if is := mode(n.Attributes, has); is != mode(old.Attributes, had) {
-			d.add(Event{Kind: EventMode, Node: n.Name, State: is, Text: "node " + n.Name + " is in " + is + " mode"})
+		old := &cib.Node{}
+		if i < len(before.Config.Nodes) && before.Config.Nodes[i].Name == n.Name {
+			old = &before.Config.Nodes[i]
+		} else if found := before.Config.Node(n.Name); found != nil {
+			old = found
+		} else if n.Type != "remote" { // which has no entry before its first attribute
+			continue
 		}
+		d.mode(n.Name, old.Attributes, n.Attributes, statusOf(before, n.Name, i).Attributes, statusOf(after, n.Name, i).Attributes)
+	}
+	for i := range after.Status.Nodes {
+		st := &after.Status.Nodes[i]
+		if st.RemoteNode != "true" {
+			continue
+		}
+		had := statusOf(before, st.Name, i).Attributes
+		if same(had, st.Attributes) {
+			continue
+		}
+		if n := after.Config.Node(st.Name); n == nil {
+			d.mode(st.Name, nil, nil, had, st.Attributes)
+		} else if !configured {
+			d.mode(st.Name, n.Attributes, n.Attributes, had, st.Attributes)
+		}
+	}
+}
+
+// mode tells of a node whose permanent or transient attributes have put it into another mode.
+func (d *differ) mode(node string, wasPermanent, permanent, wasTransient, transient []cib.AttributeSet) {
+	if same(wasPermanent, permanent) && same(wasTransient, transient) {
+		return
+	}
+	if is := mode(permanent, transient); is != mode(wasPermanent, wasTransient) {
+		d.add(Event{Kind: EventMode, Node: node, State: is, Text: "node " + node + " is in " + is + " mode"})
 	}
 }
 

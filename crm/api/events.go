@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -55,6 +56,7 @@ func (e *Event) Fleeting() bool { return e.Kind == EventLink || e.Kind == EventC
 func Diff(before, after *command.State) []Event {
 	d := &differ{index: after.Index}
 	d.members(before, after)
+	d.remotes(before, after)
 	d.actions(before, after)
 	if before.Document != nil && after.Document != nil {
 		eachNewHistory(before.Document, after.Document, d.operations)
@@ -122,6 +124,22 @@ func (d *differ) members(before, after *command.State) {
 			continue
 		}
 		d.add(Event{Kind: EventNode, Node: m.Name, State: text, Text: "node " + m.Name + " " + text})
+	}
+}
+
+// remotes tells of remote nodes, guests and containers as of members. One whose connection moves stays online.
+func (d *differ) remotes(before, after *command.State) {
+	for was, is := range command.ChangedRemotes(before, after) {
+		name := cmp.Or(is, was).Node.Name
+		tell := func(happened bool, state string) {
+			if happened {
+				d.add(Event{Kind: EventNode, Node: name, State: state, Text: "node " + name + " " + state})
+			}
+		}
+		tell(was == nil, "added")
+		tell(is.Present() && !was.Present(), "online")
+		tell(was.Present() && !is.Present(), "offline")
+		tell(is == nil, "removed")
 	}
 }
 

@@ -127,6 +127,11 @@ type Node struct {
 	Attributes  map[string]string `json:"attributes,omitempty"`
 	Running     []string          `json:"running,omitempty"` // resources that are active there
 	Addresses   []Link            `json:"addresses,omitempty"`
+
+	Kind     string `json:"kind,omitempty"`     // remote, guest or container; missing for a member
+	Relay    string `json:"relay,omitempty"`    // the member that holds the connection to such a node
+	Launcher string `json:"launcher,omitempty"` // the resource that runs a guest or a container
+	Host     string `json:"host,omitempty"`     // the node on which that is active
 }
 
 // LinkState is one direction of a link.

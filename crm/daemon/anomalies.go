@@ -92,7 +92,8 @@ func ruleOf(s *command.State, e *api.Event) (r anomaly.Rule, subject string) {
 			return anomaly.FencingBurst, "the cluster"
 		}
 	case api.EventNode:
-		if strings.HasSuffix(e.Text, " offline") {
+		// A guest goes with each stop of its launcher, whose failures have a rule of their own.
+		if r := s.Remote(e.Node); strings.HasSuffix(e.Text, " offline") && (r == nil || r.Launcher == "") {
 			return anomaly.FlappingNode, e.Node
 		}
 	case api.EventOperation:

@@ -138,8 +138,7 @@ func (t *timings) happened(before, after *command.State, list []api.Event) {
 			delete(t.gone, m.Name)
 		case old != nil && old.Online:
 			f := &failover{sign: now, known: now, index: after.Index, services: active(before.Document, m.Name)}
-			t.gone[m.Name] = api.Lost{Node: m.Name, Time: now.UTC().Truncate(time.Second), Index: after.Index, Services: slices.Sorted(maps.Keys(f.services)),
-				Promoted: promotedOn(before.Document, m.Name)}
+			t.gone[m.Name] = lostAt(before, m.Name, after.Index, now)
 			if len(f.services) == 0 {
 				continue // it left in order, or ran nothing
 			}
@@ -150,6 +149,13 @@ func (t *timings) happened(before, after *command.State, list []api.Event) {
 			f.sign = sign
 			t.add(timingKey{kind: api.TimingFailover, phase: "detection"}, now.Sub(sign))
 			t.lost[m.Name] = f
+		}
+	}
+	for was, is := range command.ChangedRemotes(before, after) {
+		if name := cmp.Or(is, was).Node.Name; is == nil || is.Present() {
+			delete(t.gone, name)
+		} else if was.Present() {
+			t.gone[name] = lostAt(before, name, after.Index, now)
 		}
 	}
 	for node, f := range t.lost {
@@ -174,6 +180,12 @@ func (t *timings) happened(before, after *command.State, list []api.Event) {
 			delete(t.lost, node)
 		}
 	}
+}
+
+// lostAt describes a node that has gone with the entry of that index.
+func lostAt(before *command.State, node string, index uint64, now time.Time) api.Lost {
+	return api.Lost{Node: node, Time: now.UTC().Truncate(time.Second), Index: index,
+		Services: slices.Sorted(maps.Keys(active(before.Document, node))), Promoted: promotedOn(before.Document, node)}
 }
 
 // away returns the nodes that were lost and are not back, with what they ran.

@@ -117,6 +117,7 @@ func (c *consensus) apply(entries []replica.Entry) (a applied) {
 		next, out := command.Apply(c.state, e.Index, e.Term, data)
 		if e.Own && out.Err == nil && out.Entry != nil && len(next.Document.Config.Alerts) > 0 {
 			a.alerts = append(a.alerts, alert.Events(c.state, out.Entry)...)
+			a.alerts = append(a.alerts, alert.RemoteEvents(c.state, next, out.Entry)...)
 		}
 		c.state = next
 		a.states = append(a.states, next)

@@ -19,12 +19,29 @@ func ViewNode(n *model.Node) api.Node {
 	for _, r := range n.Running {
 		v.Running = append(v.Running, r.ID)
 	}
+	v.Kind = NodeKind(n)
+	if conn := n.Connection; conn != nil {
+		if relay := conn.Current(); relay != nil && relay.Online && n.Online && conn.PendingTask != "start" {
+			v.Relay = relay.Name
+		}
+		if conn.Launcher != nil {
+			v.Launcher = conn.Launcher.ID
+		}
+	}
+	if host := hostOf(n); host != nil {
+		v.Host = host.Name
+	}
 	if n.Config != nil {
 		for _, l := range n.Config.Links {
 			v.Addresses = append(v.Addresses, api.Link{Name: l.Link, Address: l.Address})
 		}
 	}
 	return v
+}
+
+// NodeKind is "remote", "guest" or "container", and empty for a member.
+func NodeKind(n *model.Node) string {
+	return [...]string{model.ClusterNode: "", model.RemoteNode: "remote", model.GuestNode: "guest", model.BundleNode: "container"}[n.Kind]
 }
 
 // Role is the role of a primitive as it is shown: a promotable one that was merely started is unpromoted.

@@ -2,6 +2,7 @@ package ui
 
 import (
 	"context"
+	"slices"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/server"
@@ -31,7 +32,7 @@ func (b fakeBackend) Local() api.Local {
 }
 
 func (b fakeBackend) Metadata(_ context.Context, agent string) ([]byte, error) {
-	if agent != "ocf:test:Dummy" && agent != "ocf:test:booth-site" && agent != "stonith:fence_test" {
+	if !slices.Contains([]string{"ocf:test:Dummy", "ocf:test:booth-site", "ocf:pacemaker:remote", "ocf:heartbeat:podman", "stonith:fence_test"}, agent) {
 		return nil, &server.NotFoundError{Message: "no agent " + agent}
 	}
 	return []byte(testAgent), nil

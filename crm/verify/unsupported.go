@@ -63,7 +63,16 @@ func CheckNew(doc *cib.Document) error {
 // all members can run those. Changes that do not apply are left to who applies them.
 func CheckChanges(doc *cib.Document, changes []cib.Change, remoteNodes bool) error {
 	if !slices.ContainsFunc(changes, func(c cib.Change) bool {
-		return c.Object != nil && (c.Object.Resource != nil && suspect(c.Object.Resource) || c.Object.Constraint != nil && hasPrimitive(doc, c.Object.Constraint.Resource))
+		switch o := c.Object; {
+		case o == nil:
+			return false
+		case o.Node != nil:
+			return o.Node.Type != "remote" && len(o.Node.Links) == 0
+		case o.Constraint != nil:
+			return hasPrimitive(doc, o.Constraint.Resource)
+		default:
+			return o.Resource != nil && suspect(o.Resource)
+		}
 	}) {
 		return nil
 	}
@@ -129,6 +138,13 @@ func findUnsupported(doc *cib.Document) (found []unsupported) {
 			remote[r.ID] = true
 		}
 	})
+	for i := range doc.Config.Nodes {
+		if n := &doc.Config.Nodes[i]; n.Type != "remote" && remote[n.Name] {
+			found = append(found, unsupported{"node " + n.Name, problem(cib.Error, n.Pos, "node "+n.Name,
+				fmt.Sprintf(`write "node %s:remote" for the attributes of a remote node, or choose another name`, n.Name),
+				"a member and a remote node or guest cannot have the same name")})
+		}
+	}
 	for i := range doc.Config.Constraints {
 		k := &doc.Config.Constraints[i]
 		if k.Kind == cib.Location && remote[k.Node] && !strings.HasPrefix(k.Score, "-") && hasPrimitive(doc, k.Resource) {

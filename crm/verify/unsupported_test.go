@@ -63,3 +63,25 @@ func TestCheckChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckChanges_NameOfRemoteNode(t *testing.T) {
+	t.Parallel()
+	with := func(nodes []cib.Node, resources ...*cib.Resource) *cib.Document {
+		return &cib.Document{Config: cib.Configuration{Nodes: nodes, Resources: resources}}
+	}
+	connection := &cib.Resource{Kind: cib.Primitive, ID: "r", Class: "ocf", Provider: "pacemaker", Type: "remote"}
+	member, entry := []cib.Node{{ID: "1", Name: "r"}}, []cib.Node{{ID: "r", Name: "r", Type: "remote"}}
+	for _, c := range []struct {
+		name          string
+		before, after *cib.Document
+		refused       bool
+	}{
+		{"its entry", with(nil, connection), with(entry, connection), false},
+		{"an entry without the type", with(nil, connection), with(member, connection), true},
+		{"a connection named like a member", with(member), with(member, connection), true},
+	} {
+		if err := CheckChanges(c.before, cib.Diff(c.before, c.after), true); (err != nil) != c.refused {
+			t.Errorf("%s: CheckChanges() = %v", c.name, err)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package drill
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/failover"
@@ -27,11 +28,11 @@ func GoneWithOneNode(in policy.Input) (gone []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	nodes := OnlineNodes(rest)
-	if len(nodes) < 2 {
+	l := LossesOf(rest)
+	if len(l.Online) < 2 {
 		return nil, nil
 	}
-	for _, node := range nodes {
+	for _, node := range slices.Concat(l.Online, l.Remote) {
 		r, err := Play(rest, in.Document, Scenario{Lost: []string{node}})
 		if err != nil {
 			return nil, err
@@ -58,18 +59,4 @@ func PlayOn(rest, in policy.Input, snap *editor.Snapshot, leader string, sc Scen
 		return nil, fmt.Errorf("%s: %w", sc.Name, err)
 	}
 	return r, nil
-}
-
-// OnlineNodes names the nodes that could be lost.
-func OnlineNodes(in policy.Input) (names []string) {
-	now, err := policy.State(in)
-	if err != nil {
-		return nil // whoever decides on it says so
-	}
-	for _, n := range now.Nodes {
-		if n.Online && !n.IsRemoteKind() {
-			names = append(names, n.Name)
-		}
-	}
-	return names
 }

@@ -90,7 +90,7 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 		quorum = "0"
 	}
 	next := in
-	doc, _, problems := simulate.Inject(in.Document, c, simulate.Injection{Fail: s.Lost, Quorum: quorum}, in.Now)
+	doc, problems := simulate.InjectLive(in.Document, c, simulate.Injection{Fail: s.Lost, Quorum: quorum}, in.Now)
 	if len(problems) > 0 {
 		return nil, fmt.Errorf("%s", strings.Join(problems, "; "))
 	}
@@ -111,15 +111,11 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	fate := fateOf(c, after.cluster, s, f.Fenced)
 	out := &Result{Scenario: s.Name, Lost: append([]string{}, s.Lost...), Quorate: !s.NoQuorum, Services: []Service{}, Gone: []string{}}
 	out.Tickets = tickets
 	for _, id := range before.order {
-		v := Service{Resource: id, Before: before.of[id], After: slices.DeleteFunc(after.of[id], func(place string) bool {
-			return slices.Contains(s.Lost, strings.TrimSuffix(place, promotedMark)) // what runs on a node that could not be fenced is no service
-		})}
-		if v.After == nil {
-			v.After = []string{}
-		}
+		v := Service{Resource: id, Before: before.of[id], After: fate.served(before.of[id], after.of[id])}
 		// What was promoted is away until it is promoted again.
 		needed := slices.DeleteFunc(slices.Clone(v.Before), func(place string) bool { return !promoted(place) })
 		if len(needed) == 0 {
@@ -130,9 +126,11 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 			continue
 		case len(v.After) == 0, promoted(needed[0]) && !slices.ContainsFunc(v.After, promoted):
 			v.Milliseconds = -1
-			out.Gone = append(out.Gone, id)
+			if !fate.replaced(id) {
+				out.Gone = append(out.Gone, id)
+			}
 		default:
-			down := downtime(needed, s, f.Up[id], func(node string) *forecast.Outage { return outages[[2]string{id, node}] })
+			down := downtime(needed, s.Before, fate, f.Up[id], func(node string) *forecast.Outage { return outages[[2]string{id, node}] })
 			v.Milliseconds, v.Worst, v.Recorded = down.Expected().Milliseconds(), down.Worst.Milliseconds(), down.Unrecorded == 0
 			v.Usual, v.Unrecorded = down.Usual.Milliseconds(), down.Unrecorded.String()
 		}
@@ -141,18 +139,18 @@ func Play(in policy.Input, known *cib.Document, s Scenario) (*Result, error) {
 	return out, nil
 }
 
-// downtime is how long a service that comes back is provided in none of the places that it had. up is when its last start
+// downtime is how long a service that comes back is provided in none of the places that it had. unnoticed is Scenario.Before, up is when its last start
 // or promotion ends, and outage tells what becomes of it on a node that is left.
-func downtime(places []string, s Scenario, up forecast.Span, outage func(node string) *forecast.Outage) (down forecast.Span) {
+func downtime(places []string, unnoticed forecast.Span, fate *fate, up forecast.Span, outage func(node string) *forecast.Outage) (down forecast.Span) {
 	for _, place := range places {
 		node := strings.TrimSuffix(place, promotedMark)
 		switch o := outage(node); {
-		case slices.Contains(s.Lost, node):
-			down = forecast.Longer(down, s.Before.Plus(up))
-		case o == nil:
+		case fate.struck[node]:
+			down = forecast.Longer(down, unnoticed.Plus(up))
+		case o == nil || fate.untouched[node]:
 			return forecast.Span{} // it goes on there
 		case o.Fenced: // it stops at once, and starts when what it needs is back
-			down = forecast.Longer(down, s.Before.Plus(o.Span))
+			down = forecast.Longer(down, unnoticed.Plus(o.Span))
 		default:
 			down = forecast.Longer(down, o.Span)
 		}
@@ -173,8 +171,9 @@ func promoted(place string) bool { return strings.HasSuffix(place, promotedMark)
 
 // where says on which nodes each service is active.
 type where struct {
-	order []string
-	of    map[string][]string
+	order   []string
+	of      map[string][]string
+	cluster *model.Cluster
 }
 
 func places(in policy.Input) (where, error) {
@@ -183,8 +182,9 @@ func places(in policy.Input) (where, error) {
 	if err != nil {
 		return out, err
 	}
+	out.cluster = c
 	for _, r := range c.All {
-		if r.Kind != cib.Primitive || r.Class == "stonith" || r.Removed {
+		if r.Kind != cib.Primitive || r.Class == "stonith" || r.Removed || r.Connection {
 			continue
 		}
 		if _, known := out.of[r.ConfigID]; !known {

@@ -8,27 +8,55 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
 )
 
 // Losses makes the scenarios that can befall a cluster.
 type Losses struct {
 	Document *cib.Document
-	// Online are the nodes that can be lost.
-	Online []string
+	// Online are the members that can be lost, Remote the remote nodes, and Guests the guests and containers.
+	Online, Remote, Guests []string
 }
 
-// of is the loss of some nodes. Of two nodes one continues alone; otherwise a majority must be left.
+// LossesOf finds the nodes that could be lost.
+func LossesOf(in policy.Input) Losses {
+	l := Losses{Document: in.Document}
+	now, err := policy.State(in)
+	if err != nil {
+		return l // whoever decides on it says so
+	}
+	for _, n := range now.Nodes {
+		switch {
+		case !n.Online:
+		case n.IsGuestKind():
+			l.Guests = append(l.Guests, n.Name)
+		case n.IsRemoteKind():
+			l.Remote = append(l.Remote, n.Name)
+		default:
+			l.Online = append(l.Online, n.Name)
+		}
+	}
+	return l
+}
+
+// of is the loss of some nodes. Of two members one continues alone; otherwise a majority must be left.
 func (l Losses) of(title string, names ...string) Scenario {
-	left := len(l.Online) - len(names)
+	left := len(l.Online)
+	for _, name := range names {
+		if slices.Contains(l.Online, name) {
+			left--
+		}
+	}
 	return Scenario{Name: title, Lost: names, NoQuorum: left*2 <= len(l.Online) && (len(l.Online) != 2 || left == 0)}
 }
 
 // Nodes is the loss of nodes at the same moment.
 func (l Losses) Nodes(names []string) (Scenario, error) {
 	var distinct []string
+	all := slices.Concat(l.Online, l.Remote, l.Guests)
 	for _, name := range names {
-		if !slices.Contains(l.Online, name) {
-			return Scenario{}, admin.Failf("which-node", "no node %s is online; these are: %s", name, cmp.Or(strings.Join(l.Online, ", "), "(none)"))
+		if !slices.Contains(all, name) {
+			return Scenario{}, admin.Failf("which-node", "no node %s is online; these are: %s", name, cmp.Or(strings.Join(all, ", "), "(none)"))
 		}
 		if !slices.Contains(distinct, name) {
 			distinct = append(distinct, name)
@@ -40,6 +68,9 @@ func (l Losses) Nodes(names []string) (Scenario, error) {
 // Disk is the loss of a node whose disk is full.
 func (l Losses) Disk(node string) (Scenario, error) {
 	sc, err := l.Nodes([]string{node})
+	if err == nil && !slices.Contains(l.Online, node) {
+		return sc, admin.Failf("no-drill", "%s is no member, and keeps no log", node).Next("crm drill node %s", node)
+	}
 	sc.Name = "The disk of " + node + " is full: it cannot write its log, ends, and is lost"
 	return sc, err
 }
@@ -49,7 +80,7 @@ func (l Losses) Site(attribute, value string) (Scenario, error) {
 	var names []string
 	for i := range l.Document.Config.Nodes {
 		n := &l.Document.Config.Nodes[i]
-		if got, _ := cib.Value(n.Attributes, attribute); got == value && slices.Contains(l.Online, n.Name) {
+		if got, _ := cib.Value(n.Attributes, attribute); got == value && (slices.Contains(l.Online, n.Name) || slices.Contains(l.Remote, n.Name)) {
 			names = append(names, n.Name)
 		}
 	}
@@ -77,9 +108,9 @@ func (l Losses) Quorum() (Scenario, error) {
 	return Scenario{Name: "Quorum is lost: " + l.Online[0] + " is cut off from all others", Lost: l.Online[1:], NoQuorum: true}, nil
 }
 
-// All is the loss of each node, and with more than two that of the quorum.
+// All is the loss of each member and remote node, and with more than two members that of the quorum.
 func (l Losses) All() (list []Scenario) {
-	for _, name := range l.Online {
+	for _, name := range slices.Concat(l.Online, l.Remote) {
 		list = append(list, l.of("Lost: "+name, name))
 	}
 	if sc, err := l.Quorum(); err == nil && len(l.Online) > 2 {

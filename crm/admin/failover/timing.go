@@ -62,8 +62,14 @@ func Of(st *command.State, leader string, now time.Time) (*Timing, error) {
 	if v.Budget, over = viewBudget(st); over != "" {
 		v.Contradictions = append(v.Contradictions, over)
 	}
-	for i := range st.Members {
-		m := &st.Members[i]
+	nodes := slices.Clone(st.Members)
+	for _, r := range st.Remotes {
+		if r.Launcher == "" {
+			nodes = append(nodes, r.Node)
+		}
+	}
+	for i := range nodes {
+		m := &nodes[i]
 		if m.Removed || !m.Online {
 			continue
 		}
@@ -85,6 +91,9 @@ func Of(st *command.State, leader string, now time.Time) (*Timing, error) {
 func lossOf(st *command.State, node, leader string, now time.Time) ([]span, error) {
 	t, _, _ := timing.Of(st.Document)
 	spans := []span{{"detection", 2*t.Dead + t.Interval, fmt.Sprintf("dead-after %v, up to twice that while heartbeats come irregularly, and a heartbeat of %v", t.Dead, t.Interval)}}
+	if r := st.Remote(node); r != nil {
+		spans[0] = remoteDetection(r, t.Dead)
+	}
 	if node == leader {
 		spans = append(spans, span{"election", electionBackstop, "it leads: another leader is elected, usually at once; at worst, when votes are lost, by raft's own time-out"})
 	}
@@ -108,6 +117,15 @@ func lossOf(st *command.State, node, leader string, now time.Time) ([]span, erro
 		why = "time-outs of " + strings.Join(path, ", ")
 	}
 	return append(spans, span{"start", took, why}), nil
+}
+
+// remoteDetection is how long it takes to notice that a node is lost which is no member.
+func remoteDetection(r *command.RemoteNode, dead time.Duration) span {
+	if r.Launcher != "" {
+		limit := max(dead, timing.GuestSilence)
+		return span{"detection", limit + dead, fmt.Sprintf("%v of silence, and a last attempt to reach it", limit)}
+	}
+	return span{"detection", 3 * dead, fmt.Sprintf("dead-after %v, and up to twice that while the other members try to reach it", dead)}
 }
 
 // mayVote counts the members that are not barred from voting.
@@ -140,6 +158,9 @@ func usableDevices(st *command.State, wanted func(agent string) bool) []fencing.
 func fencingSpan(st *command.State, node string) span {
 	if n := st.Document.Config.Node(node); n != nil && n.Witness {
 		return span{what: "fencing", why: "a witness runs nothing, and is not fenced"}
+	}
+	if r := st.Remote(node); r != nil && r.Launcher != "" {
+		return span{what: "fencing", why: "the stop of " + r.Launcher + " fences it"}
 	}
 	timeout := fencing.DefaultTimeout
 	if ms, err := cib.ParseInterval(cib.EffectiveProperty(st.Document, "fencing-timeout")); err == nil && ms > 0 {
@@ -195,6 +216,9 @@ func longest(g *transition.Graph) (time.Duration, []string) {
 			}
 		}
 		if a.Kind != transition.ResourceOp || interval != "" && interval != "0" || a.Resource != nil && a.Resource.Class == "stonith" { // a fence device is no service
+			return 0
+		}
+		if r := a.Resource; a.Task == "stop" && r != nil && cib.IsConnectionAgent(r.Class, r.Provider, r.Type) { // which takes no time
 			return 0
 		}
 		return time.Duration(ms) * time.Millisecond

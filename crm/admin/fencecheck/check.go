@@ -65,6 +65,8 @@ type Node struct {
 	Asked []string `json:"asked,omitempty"`
 	// Watchdog is after what time the node resets itself; 0 = nobody may rely on that.
 	Watchdog time.Duration `json:"watchdog_ns,omitempty"`
+	// Launcher is the resource whose stop fences a guest or a container. These need no device.
+	Launcher string `json:"launcher,omitempty"`
 }
 
 // Run asks the devices from all nodes that can use them, and says who can fence whom.
@@ -83,6 +85,8 @@ func Run(st *command.State, networks []netip.Prefix, ask func(device, node, oper
 			offline++
 		}
 	}
+	remotes := st.Document.Config.RemoteNodes()
+	targets := targetsOf(st, witness, remotes)
 	devices, params := verify.FenceDevices(st.Document)
 	usable := verify.UsableFenceDevices(st.Document, time.Now())
 	check.Devices = make([]Device, len(devices))
@@ -105,34 +109,34 @@ func Run(st *command.State, networks []netip.Prefix, ask func(device, node, oper
 				}
 			}
 			if c := devices[i].Check; c == fencing.CheckList || c == fencing.CheckStatus && params[i]["pcmk_host_check"] == "" { // that goes by what the agent can do
-				d.list(st, &devices[i], ask)
+				d.list(targets, &devices[i], ask)
 			}
 		})
 	}
 	asked.Wait()
-	for i := range st.Members {
-		m := &st.Members[i]
-		if m.Removed || witness[m.Name] {
-			continue
+	topology := verify.FenceTopology(st.Document)
+	for _, target := range targets {
+		n := Node{Node: target}
+		if st.Member(target) != nil {
+			n.Watchdog = command.WatchdogWait(st, target)
 		}
-		n := Node{Node: m.Name, Watchdog: command.WatchdogWait(st, m.Name)}
 		var reached []fencing.Device
 		last := len(online) == 1 && offline > 0 // those who would fence it cannot be asked now
 		for j := range devices {
-			if slices.ContainsFunc(check.Devices[j].Answers, func(a Answer) bool { return a.OK && (a.Node != m.Name || last) }) {
+			if slices.ContainsFunc(check.Devices[j].Answers, func(a Answer) bool { return a.OK && (a.Node != target || last) }) {
 				reached = append(reached, devices[j])
 			}
 		}
 		// As a fencing would: a level of the topology counts only with all its devices, and a device outside of it does not.
-		levels, _ := fencing.Plan(fencing.Subject{Target: m.Name, Action: fencing.Reboot, Attribute: func(name string) (string, bool) {
-			if c := st.Document.Config.Node(m.Name); c != nil {
+		levels, _ := fencing.Plan(fencing.Subject{Target: target, Action: fencing.Reboot, Attribute: func(name string) (string, bool) {
+			if c := st.Document.Config.Node(target); c != nil {
 				return cib.Value(c.Attributes, name)
 			}
 			return "", false
-		}}, reached, verify.FenceTopology(st.Document))
+		}}, reached, topology)
 		used := slices.Concat(levels...)
 		for j := range reached {
-			switch know, _ := reached[j].Knows(m.Name); {
+			switch know, _ := reached[j].Knows(target); {
 			case !slices.Contains(used, reached[j].ID):
 			case know == fencing.Yes:
 				n.By = append(n.By, reached[j].ID)
@@ -142,11 +146,31 @@ func Run(st *command.State, networks []netip.Prefix, ask func(device, node, oper
 		}
 		check.Nodes = append(check.Nodes, n)
 	}
+	for _, r := range remotes {
+		if r.Launcher != "" {
+			check.Nodes = append(check.Nodes, Node{Node: r.Name, Launcher: r.Launcher})
+		}
+	}
 	return check
 }
 
-// list asks a device for its plugs where a fencing would, and has it know those members alone that it lists. One that cannot list stays as it is.
-func (d *Device) list(st *command.State, device *fencing.Device, ask func(device, node, operation string) Answer) {
+// targetsOf names the nodes that need a device or a watchdog: the members that run resources, and the remote nodes.
+func targetsOf(st *command.State, witness map[string]bool, remotes []cib.RemoteNode) (names []string) {
+	for i := range st.Members {
+		if m := &st.Members[i]; !m.Removed && !witness[m.Name] {
+			names = append(names, m.Name)
+		}
+	}
+	for _, r := range remotes {
+		if r.Launcher == "" {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// list asks a device for its plugs where a fencing would, and has it know those targets alone that it lists. One that cannot list stays as it is.
+func (d *Device) list(targets []string, device *fencing.Device, ask func(device, node, operation string) Answer) {
 	at := slices.IndexFunc(d.Answers, func(a Answer) bool { return a.OK })
 	if at < 0 {
 		return
@@ -157,11 +181,10 @@ func (d *Device) list(st *command.State, device *fencing.Device, ask func(device
 		return
 	}
 	var hosts []string
-	for i := range st.Members {
-		m := &st.Members[i]
-		if _, port := device.Knows(m.Name); slices.ContainsFunc(ports, func(p string) bool { return strings.EqualFold(p, port) }) {
-			hosts = append(hosts, m.Name)
-		} else if n := st.Document.Config.Node(m.Name); !m.Removed && n != nil && !n.Witness {
+	for _, target := range targets {
+		if _, port := device.Knows(target); slices.ContainsFunc(ports, func(p string) bool { return strings.EqualFold(p, port) }) {
+			hosts = append(hosts, target)
+		} else {
 			d.Notes = append(d.Notes, fmt.Sprintf("it does not list %s", port))
 		}
 	}
@@ -198,6 +221,9 @@ func (f *Result) Text() string {
 		if n.Watchdog > 0 {
 			by = append(by, fmt.Sprintf("by its own watchdog within %v", n.Watchdog))
 		}
+		if n.Launcher != "" {
+			by = append(by, "by the stop of "+n.Launcher)
+		}
 		if len(by) == 0 {
 			by = []string{"by NOBODY: what runs there would start nowhere else"}
 		}
@@ -222,7 +248,7 @@ func (f *Result) Err() error {
 		}
 	}
 	for _, n := range f.Nodes {
-		if len(n.By)+len(n.Asked) == 0 && n.Watchdog == 0 {
+		if len(n.By)+len(n.Asked) == 0 && n.Watchdog == 0 && n.Launcher == "" {
 			bad = append(bad, "nothing can fence "+n.Node)
 		}
 	}

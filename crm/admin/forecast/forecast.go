@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/simulate"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
@@ -74,6 +75,8 @@ type Forecast struct {
 	Up map[string]Span
 	// Whole is how long all transitions take.
 	Whole Span
+	// Fenced names the nodes that are fenced on the way, guests and containers included. What ran there has no Outage.
+	Fenced []string
 }
 
 // Of makes the forecast. The history in known says how long operations have taken. Together with an error that the
@@ -87,6 +90,9 @@ func Of(in policy.Input, known *cib.Document) (*Forecast, error) {
 			f.First = d
 		}
 		t.add(d)
+		for _, n := range fenced(d) {
+			f.Fenced = append(f.Fenced, n.Name)
+		}
 	})
 	t.finish()
 	f.Whole = t.passed
@@ -107,13 +113,40 @@ func settle(in policy.Input, decided func(d *policy.Decision)) (policy.Input, er
 		if !slices.ContainsFunc(d.Graph.Synapses, func(s transition.Synapse) bool { return s.Action.Kind != transition.PseudoEvent }) {
 			return in, nil
 		}
-		x := simulate.Execute(in.Document, d, nil, in.Now)
+		x := simulate.Execute(withoutFencedGuests(in.Document, d), d, nil, in.Now)
 		if x.Terminated {
 			return in, errors.New("the cluster would wait for ever: a transition has actions that can never begin")
 		}
 		in.Document = withDeletions(withAgents(x.Document, d.Graph), d.Graph)
 	}
 	return in, fmt.Errorf("the cluster would not come to rest: it still changes things after %d transitions", maxRounds)
+}
+
+// fenced returns the nodes that a decision fences.
+func fenced(d *policy.Decision) (nodes []*model.Node) {
+	for i := range d.Graph.Synapses {
+		a := &d.Graph.Synapses[i].Action
+		if a.Task != "stonith" {
+			continue
+		}
+		op, _ := a.Attr("CRM_meta_stonith_action")
+		if n := d.Cluster.NodeByName(a.Node); n != nil && op != "on" {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// withoutFencedGuests erases the history of the guests that a decision fences, as the cluster does when their launchers have stopped. The
+// simulation keeps it, so that their resources would seem to run twice.
+func withoutFencedGuests(doc *cib.Document, d *policy.Decision) *cib.Document {
+	ed := cib.NewEditor(doc)
+	for _, n := range fenced(d) {
+		if n.IsGuestKind() {
+			ed.Forget(ed.Node(n.Name, n.ID))
+		}
+	}
+	return ed.Document()
 }
 
 // withAgents enters into the history with which agents a graph has run, as the cluster does. The simulation keeps the

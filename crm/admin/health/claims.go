@@ -27,7 +27,7 @@ func (o *Outlook) claims() (out []notice) {
 		case n == nil || n.Unclean:
 		case c.Doubt == command.DoubtUnprobed:
 			unprobed[c.Node] = append(unprobed[c.Node], c.Claim)
-		case c.Doubt == command.DoubtOffline && !n.ExpectedUp:
+		case c.Doubt == command.DoubtOffline && !n.ExpectedUp && (!n.IsRemoteKind() || disconnectedInOrder(n)):
 			left[c.Node] = append(left[c.Node], c.Resource)
 		}
 	}
@@ -45,6 +45,9 @@ func (o *Outlook) leftRunning(node string, resources []string) notice {
 		What: fmt.Sprintf("%s may still run on %s, which stopped without stopping it", admin.Some(resources), node),
 		Does: "It starts nowhere else, and nothing monitors it.",
 		Do:   fmt.Sprintf("Run crm cluster start on %s. If nothing runs there any more, confirm that: crm node clearstate %[1]s", node)}
+	if conn := o.Cluster.NodeByName(node).Connection; conn != nil && stoppedOnPurpose(conn) {
+		n.Do = fmt.Sprintf("Connect it again: crm resource start %s. If nothing runs there any more, confirm that: crm node clearstate %[1]s", node)
+	}
 	if o.Cluster.Options.FencingEnabled {
 		n.Does += fmt.Sprintf(" If it is managed again while %s is offline, that node is fenced.", node)
 	}
@@ -84,7 +87,12 @@ func (o *Outlook) refusedStarts() (out []notice) {
 
 // leftOn reports whether a node has stopped in order and may still run a resource.
 func leftOn(n *model.Node) bool {
-	return !n.Online && !n.Unclean && !n.ExpectedUp && len(n.Running) > 0
+	return !n.Online && !n.Unclean && !n.ExpectedUp && len(n.Running) > 0 && (!n.IsRemoteKind() || disconnectedInOrder(n))
+}
+
+// disconnectedInOrder reports whether a remote node is offline because its connection was stopped, and not because it was lost.
+func disconnectedInOrder(n *model.Node) bool {
+	return n.Kind == model.RemoteNode && n.Connection != nil && !n.Online && !n.Absent
 }
 
 // leftRunning reports whether a service may still run on such a node. It is then neither known to be up nor down.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/policy/model"
 )
 
 // Faults lists in a few words each what a monitoring system should raise an alarm for: quorum, nodes, links and services
@@ -17,7 +18,7 @@ func (o *Outlook) Faults(v *api.Verdict) (faults []string) {
 		switch {
 		case n.Unclean:
 			faults = append(faults, "unclean node: "+n.Name)
-		case !n.Online && !n.IsGuestKind():
+		case !n.Online && (n.Kind == model.ClusterNode || n.Kind == model.RemoteNode && expected(n)):
 			faults = append(faults, "offline node: "+n.Name)
 		}
 	}

@@ -59,15 +59,18 @@ const shownNotices = 8
 // Notices lists what is to be known, the most urgent first.
 func (o *Outlook) Notices() []notice {
 	out := o.quorum()
+	var remote []notice
 	for _, n := range o.Cluster.Nodes {
 		switch {
 		case n.IsRemoteKind():
+			remote = append(remote, o.remote(n)...)
 		case n.Unclean:
 			out = append(out, o.unclean(n))
 		case !n.Online && (o.State == nil || !leftOn(n)): // else the claims say what is known
 			out = append(out, o.down(n))
 		}
 	}
+	out = slices.Concat(out, summarized(remote), o.disconnected(), o.replicas())
 	out = append(out, o.claims()...)
 	out = append(out, o.failures()...)
 	out = append(out, o.Homeless()...)
@@ -224,8 +227,8 @@ func (o *Outlook) moved(l *api.Lost) string {
 	var nodes []string
 	for _, id := range l.Services {
 		r := o.find(id)
-		if r == nil {
-			continue // it was removed since
+		if r == nil || r.Connection {
+			continue // it was removed since, or is no service
 		}
 		if c := cloneOf(r); c != nil { // its other instances run where they ran, and one of them may be promoted now
 			if !slices.Contains(l.Promoted, id) {
@@ -322,16 +325,17 @@ func (o *Outlook) failures() (out []notice) {
 	var list []*failure
 	for i := range o.Cluster.FailedOps {
 		f := &o.Cluster.FailedOps[i]
-		if f.Resource == nil || o.unprobed(f) {
+		if f.Resource == nil || o.unprobed(f) || o.toldOfItsNode(f) {
 			continue
 		}
 		why := agents.Result{Status: agents.Status(f.Op.Status), RC: agents.ExitCode(f.Op.RC), Reason: f.Op.ExitReason}.Describe()
+		task := admin.Task(f.Op.Operation)
 		at := slices.IndexFunc(list, func(x *failure) bool {
-			return x.task == f.Op.Operation && x.reason == why && x.resource.ConfigID == f.Resource.ConfigID
+			return x.task == task && x.reason == why && x.resource.ConfigID == f.Resource.ConfigID
 		})
 		if at < 0 {
 			at = len(list)
-			list = append(list, &failure{task: f.Op.Operation, reason: why, resource: f.Resource})
+			list = append(list, &failure{task: task, reason: why, resource: f.Resource})
 		}
 		x := list[at]
 		if !slices.Contains(x.nodes, f.Node.Name) {
@@ -395,7 +399,7 @@ func (o *Outlook) work() (out []notice) {
 		var doing []string
 		for _, p := range o.State.Pending {
 			switch target := o.Cluster.NodeByName(p.Target); {
-			case p.Task == "notify":
+			case p.Task == "notify" || o.awaitsNode(&p):
 			case p.Task != "stonith":
 				doing = append(doing, fmt.Sprintf("%s %s on %s", p.Task, p.Resource, cmp.Or(p.RunsOn, p.Node)))
 			case target != nil && !target.Unclean: // an unclean node has a notice of its own

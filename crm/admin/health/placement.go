@@ -37,7 +37,7 @@ const (
 func Size(doc *cib.Document) int {
 	resources := 0
 	cib.EachResource(&doc.Config, func(_, _ *cib.Resource) { resources++ })
-	return resources * len(doc.Config.Nodes)
+	return resources * len(admin.NodeNames(doc))
 }
 
 // Place finds out which services have a place. Losses are played only while no node is waiting to be fenced.
@@ -51,16 +51,21 @@ func Place(v *admin.View, now time.Time) *Placement {
 	l := &losses{in: in, now: d.Cluster, Placement: &Placement{Served: planned(d), Stranded: map[string][]string{}}}
 	l.left = max(4, lossBudget/max(1, size))
 	var nodes []string
+	members := 0
 	for _, n := range d.Cluster.Nodes {
 		if n.Unclean {
 			return l.Placement
 		}
 		if n.Online && !n.IsRemoteKind() {
+			members++
+		}
+		// A guest is started again, and so is lost for good only with its host.
+		if n.Online && !n.IsGuestKind() && (!n.IsRemoteKind() || len(n.Running) > 0) {
 			nodes = append(nodes, n.Name)
 		}
 	}
 	switch {
-	case !in.Quorate || len(nodes) < 2: // what is wrong then is said without this
+	case !in.Quorate || members < 2: // what is wrong then is said without this
 	case size <= SmallCluster:
 		for _, name := range nodes {
 			l.try([]string{name})
@@ -115,7 +120,7 @@ func (l *losses) try(nodes []string) {
 	}
 	l.left--
 	in := l.in
-	in.Document, _, _ = simulate.Inject(in.Document, l.now, simulate.Injection{Down: nodes}, in.Now) // the nodes are known
+	in.Document, _ = simulate.InjectLive(in.Document, l.now, simulate.Injection{Down: nodes}, in.Now) // the nodes are known
 	d, err := policy.Decide(in)
 	if err != nil {
 		l.Err = err

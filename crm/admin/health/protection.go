@@ -39,9 +39,13 @@ func (o *Outlook) exposures() (list []exposure) {
 	if len(all) == 0 {
 		return nil
 	}
-	var online []string
+	var online, remote []string
 	for _, n := range o.Cluster.Nodes {
-		if n.Online && !n.Unclean && !n.IsRemoteKind() {
+		switch {
+		case !n.Online || n.Unclean || n.IsGuestKind():
+		case n.IsRemoteKind():
+			remote = append(remote, n.Name)
+		default:
 			online = append(online, n.Name)
 		}
 	}
@@ -50,8 +54,9 @@ func (o *Outlook) exposures() (list []exposure) {
 	}
 	if len(online) == 1 && o.Quorate {
 		list = append(list, exposure{kind: lastNode, node: online[0]})
+		list = append(list, o.unfenceable(remote)...)
 	} else if o.Quorate {
-		list = slices.Concat(list, o.unfenceable(online), o.lastVotes(online))
+		list = slices.Concat(list, o.unfenceable(slices.Concat(online, remote)), o.lastVotes(online))
 	}
 	for _, s := range all {
 		// An instance that is left alone is not recovered, and what is promoted has its own instance.
@@ -68,7 +73,7 @@ func (o *Outlook) exposures() (list []exposure) {
 	if o.Placement == nil {
 		return list
 	}
-	for _, node := range online {
+	for _, node := range slices.Concat(online, remote) {
 		for _, name := range o.Placement.Stranded[node] {
 			list = append(list, exposure{kind: stranded, node: node, service: name})
 		}
@@ -101,6 +106,9 @@ func (o *Outlook) fenceCheck() fencecheck.Result {
 
 // unfenceable finds the nodes that nothing could fence.
 func (o *Outlook) unfenceable(online []string) (list []exposure) {
+	if len(online) == 0 {
+		return nil
+	}
 	for _, n := range o.Readiness() {
 		if !n.Ready && slices.Contains(online, n.Node) {
 			list = append(list, exposure{kind: unfenceable, node: n.Node})
@@ -174,7 +182,7 @@ func describe(list []exposure) (out []notice) {
 		Does: "If such a node is lost, its services start nowhere else.", Do: "Start, repair or add a fence device, then try it: crm fence test"})
 	add(fencingOff, notice{What: "Fencing is off", Does: "It takes a lost node for switched off, so that two nodes may use the same data at once.",
 		Do: "Add a fence device, then: crm configure property fencing-enabled=true"})
-	add(lastNode, notice{What: admin.Some(nodes[lastNode]) + " is the only node that is online: nothing can fail over", Do: "Start or add another node."})
+	add(lastNode, notice{What: admin.Some(nodes[lastNode]) + " is the only member that is online: no service survives its loss", Do: "Start or add another member."})
 	add(lastVote, notice{What: "Quorum is lost if one more of these fails: " + admin.Some(nodes[lastVote]), Do: "Bring back the voters that are offline."})
 	for _, node := range nodes[stranded][:min(len(nodes[stranded]), shownNotices)] {
 		id, _, _ := strings.Cut(on[node][0], " ")

@@ -36,7 +36,7 @@ func services(c *model.Cluster) (list []*service) {
 		byName[name].instances = append(byName[name].instances, r)
 	}
 	EachPrimitive(c.Resources, func(r *model.Resource) {
-		if r.Removed || r.IsGuestConnection || stoppedOnPurpose(r) || lacksTicket(r, model.RoleStarted) {
+		if r.Connection || !wanted(r) {
 			return
 		}
 		name, id := cmp.Or(r.ConfigID, r.ID), cmp.Or(r.ConfigID, r.ID)

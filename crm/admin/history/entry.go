@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -28,6 +29,8 @@ type entry struct {
 	changed bool
 	// places is made when it is first needed, since most entries need none.
 	places map[string][]place
+	// ended are the guests whose services have been counted as down with their launchers.
+	ended []string
 }
 
 // begin opens a new incident.
@@ -107,6 +110,8 @@ func (e *entry) lostNodes() {
 		switch {
 		case event.State == "online":
 			e.back(event.Node)
+		case event.State == "offline" && before == nil:
+			e.lostRemote(event.Node)
 		case event.State != "offline" || before == nil || after == nil:
 		case !slices.Equal(before.Lost, after.Lost):
 			in, _ := e.ofNode(event.Node)
@@ -116,6 +121,34 @@ func (e *entry) lostNodes() {
 			}
 			e.touch(in)
 			e.downWithNode(in, event.Node, heard)
+		}
+	}
+}
+
+// lostRemote records a remote node, guest or container that is offline now, unless it has stopped in order.
+func (e *entry) lostRemote(name string) {
+	was, is := e.Before.Remote(name), e.After.Remote(name)
+	if is == nil || is.Vacant() && is.Node.Fenced != was.Node.Incarnation {
+		return
+	}
+	in, node := e.ofNode(name)
+	node.Fenced = is.Launcher != "" && is.Vacant()
+	e.touch(in)
+	e.downWithNode(in, name, e.Now)
+}
+
+// stoppedGuests records the guests and containers that were lost before, and are known to be off now.
+func (e *entry) stoppedGuests() {
+	for was, is := range command.ChangedRemotes(e.Before, e.After) {
+		if was.Vacant() || was.Launcher == "" || !is.Vacant() {
+			continue
+		}
+		for _, in := range e.incidents {
+			for i := range in.Nodes {
+				if n := &in.Nodes[i]; n.Name == was.Node.Name && n.Back.IsZero() && !n.Fenced {
+					n.Fenced, e.changed = true, true
+				}
+			}
 		}
 	}
 }
@@ -159,9 +192,6 @@ func (e *entry) fencings() {
 		}
 		if f.OK {
 			node.Fenced = true
-			if e.After.Member(f.Target) == nil { // a remote node, which has no heartbeats
-				e.downWithNode(in, f.Target, step.Began)
-			}
 		}
 	}
 }
@@ -228,6 +258,9 @@ func (e *entry) results() {
 
 // failed records an operation that failed. step is nil if it is not part of an incident yet.
 func (e *entry) failed(event *api.Event, step *api.IncidentStep) {
+	if r := e.Before.Remote(event.Resource); step == nil && r != nil && r.Launcher == "" && !r.Present() {
+		return // one more attempt to connect to a node that is down
+	}
 	op, device := recorded(e.After, event)
 	if op == nil || device && step == nil { // a fence device that fails interrupts no service
 		return
@@ -240,8 +273,8 @@ func (e *entry) failed(event *api.Event, step *api.IncidentStep) {
 		if in == nil {
 			in = e.begin()
 		}
-		task := event.Task
-		if task == "monitor" && op.Interval == 0 {
+		task := admin.Task(event.Task)
+		if event.Task == "monitor" && op.Interval == 0 {
 			task = "probe"
 		}
 		took := time.Duration(max(op.ExecTime, 0)) * time.Millisecond
@@ -263,6 +296,8 @@ func (e *entry) dispatches() {
 		p := &e.After.Pending[i]
 		switch {
 		case known[p.ID] || p.IntervalMS > 0 || p.Task == "cancel":
+		case p.IsConnection() && p.Task == "start" && p.Attributes["CRM_meta_container"] == "" && !e.After.Remote(p.Resource).Present():
+			// The wait for a node that is down is no part of the recovery.
 		case p.Target != "" && p.FenceOp != "" && p.FenceOp != "on":
 			in, _ := e.ofNode(p.Target)
 			e.running[p.ID] = e.add(in, api.IncidentStep{Task: api.TaskFencing, Node: p.Target, By: p.Node, Began: e.Now, Reason: p.Reason})

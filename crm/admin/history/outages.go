@@ -33,10 +33,11 @@ func (e *entry) placesOf(resource string) []place {
 	e.places = map[string][]place{}
 	for i := range e.Before.Document.Status.Nodes {
 		n := &e.Before.Document.Status.Nodes[i]
-		m := e.After.Member(n.Name)
+		m, remote := e.After.Member(n.Name), e.After.Remote(n.Name)
+		gone := m != nil && !m.Online || remote != nil && !remote.Present()
 		for j := range n.History {
 			if h := &n.History[j]; h.Class != agents.ClassFence && h.Active() {
-				p := place{node: n.Name, instance: h.ID, promoted: promoted(h), gone: m != nil && !m.Online}
+				p := place{node: n.Name, instance: h.ID, promoted: promoted(h), gone: gone}
 				e.places[base(h.ID)] = append(e.places[base(h.ID)], p)
 			}
 		}
@@ -79,6 +80,9 @@ func promotedCode(rc int) bool {
 
 // down begins the outages that follow when an instance fails in a task, or is given a stop or a demote.
 func (e *entry) down(in *api.Incident, instance, node, task string, at time.Time) {
+	if e.After.Remote(instance) != nil { // a connection is no service
+		return
+	}
 	was, active := e.end(instance, node, task)
 	if !active && task != "start" || task == "stop" && unwanted(e.After.Document, base(instance)) {
 		return
@@ -89,6 +93,17 @@ func (e *entry) down(in *api.Incident, instance, node, task string, at time.Time
 	}
 	if task != "demote" && !slices.ContainsFunc(others, func(p place) bool { return !p.gone }) && !isDevice(e.After, node, instance) {
 		e.outage(in, api.Outage{Resource: base(instance), From: node, Began: at})
+		e.downWithLauncher(in, instance, at)
+	}
+}
+
+// downWithLauncher begins the outages of what runs in the guest or container of a resource.
+func (e *entry) downWithLauncher(in *api.Incident, launcher string, at time.Time) {
+	for _, r := range e.Before.Remotes {
+		if r.Launcher == launcher && r.Present() && !slices.Contains(e.ended, r.Node.Name) {
+			e.ended = append(e.ended, r.Node.Name)
+			e.downWithNode(in, r.Node.Name, at)
+		}
 	}
 }
 

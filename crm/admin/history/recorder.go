@@ -120,6 +120,7 @@ func (r *Recorder) Observe(o Observation) bool {
 		return false
 	}
 	e := &entry{Recorder: r, Observation: o}
+	e.stoppedGuests()
 	e.lostNodes()
 	e.fencings()
 	e.results()

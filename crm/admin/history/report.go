@@ -181,8 +181,12 @@ func longestOutage(in *api.Incident) (longest time.Duration) {
 
 // title names the first cause, and the nodes that went.
 func title(in *api.Incident) string {
-	var parts, lost, fenced []string
-	if len(in.Steps) > 0 && in.Steps[0].Resource != "" {
+	var parts, lost, fenced, confirmed []string
+	isNode := func(name string) bool {
+		return slices.ContainsFunc(in.Nodes, func(n api.IncidentNode) bool { return n.Name == name })
+	}
+	has := func(match func(s api.IncidentStep) bool) bool { return slices.ContainsFunc(in.Steps, match) }
+	if len(in.Steps) > 0 && in.Steps[0].Resource != "" && in.Steps[0].Result == resultFailed && !isNode(in.Steps[0].Resource) {
 		first := &in.Steps[0]
 		parts = append(parts, fmt.Sprintf("%s failed on %s", base(first.Resource), first.Node))
 		if first.Task != "monitor" && first.Task != "probe" {
@@ -190,9 +194,15 @@ func title(in *api.Incident) string {
 		}
 	}
 	for _, n := range in.Nodes {
+		disconnected := has(func(s api.IncidentStep) bool { return s.Resource == n.Name && s.Result == resultFailed })
 		switch {
-		case hasStep(in, api.TaskDetection, n.Name) || !hasStep(in, api.TaskFencing, n.Name):
+		case slices.Contains(lost, n.Name) || slices.Contains(fenced, n.Name): // it came back and went again
+		case n.Fenced && !disconnected && !hasStep(in, api.TaskFencing, n.Name) && !has(func(s api.IncidentStep) bool { return s.Task == api.TaskDetection }):
+			fenced = append(fenced, n.Name) // a guest, by the stop of its launcher
+		case disconnected || hasStep(in, api.TaskDetection, n.Name) || !hasStep(in, api.TaskFencing, n.Name):
 			lost = append(lost, n.Name)
+		case has(func(s api.IncidentStep) bool { return s.Node == n.Name && s.Result == resultConfirmed }):
+			confirmed = append(confirmed, n.Name)
 		case n.Fenced:
 			fenced = append(fenced, n.Name)
 		default:
@@ -202,7 +212,7 @@ func title(in *api.Incident) string {
 	for _, group := range []struct {
 		names []string
 		verb  string
-	}{{lost, "lost"}, {fenced, "fenced"}} {
+	}{{lost, "lost"}, {fenced, "fenced"}, {confirmed, "confirmed to be off"}} {
 		if len(group.names) == 1 {
 			parts = append(parts, fmt.Sprintf("Node %s was %s", group.names[0], group.verb))
 		} else if len(group.names) > 1 {

@@ -66,7 +66,7 @@ func Prepare(ctx context.Context, cl *client.Client, in policy.Input, snap *edit
 		return nil, err
 	}
 	d := &Drill{Order: o, Cluster: snap.State.ClusterName(), client: cl}
-	if err := d.choose(snap.State, v.Local.Node, drill.OnlineNodes(in)); err != nil {
+	if err := d.choose(snap.State, v.Local.Node, drill.LossesOf(in).Online); err != nil {
 		return nil, err
 	}
 	// The right to fence is checked for all nodes before the first loses a link; that to the report would be only afterwards.
@@ -119,6 +119,9 @@ func checkLoss(st *command.State, here string, sc *drill.Scenario) error {
 			Next("crm configure property fencing-enabled=true, with a device")
 	}
 	for _, name := range sc.Lost {
+		if st.Member(name) == nil {
+			return admin.Failf("no-drill", "%s is no member, and --live cuts the links of members only", name).Next("crm node fence %s", name)
+		}
 		if !failover.CanFence(st, name) {
 			return admin.Failf("no-fencing", "nothing can fence %s: its services would stay down", name).
 				Next("crm configure primitive NAME stonith:AGENT ...")

@@ -35,6 +35,9 @@ func AwaitFencing(ctx context.Context, cl *client.Client, st *command.State, nam
 				return f, nil
 			}
 		}
+		if f := now.GuestFencing(st, name); f != nil {
+			return f, nil
+		}
 		after = now.Index
 	}
 }

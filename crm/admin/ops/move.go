@@ -116,20 +116,13 @@ func place(ctx context.Context, c admin.Cluster, r *Request, ban bool) (*Result,
 	})
 }
 
-// nodeName returns the name of a node as it is configured. Remote and guest nodes are configured by their resources.
+// nodeName returns the name of a node as it is configured.
 func nodeName(doc *cib.Document, name string) (string, error) {
-	n, missing := admin.FindNode(doc, name)
-	if missing == nil {
-		return n.Name, nil
-	}
-	m, err := admin.FileView(doc).Model()
+	n, err := admin.FindNode(doc, name)
 	if err != nil {
 		return "", err
 	}
-	if n := m.NodeByName(name); n != nil {
-		return n.Name, nil
-	}
-	return "", missing
+	return n.Name, nil
 }
 
 // clearMoves takes back moves and bans. Its node need not be in the cluster any more.

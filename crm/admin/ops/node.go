@@ -24,7 +24,7 @@ func setNodeAttribute(name, value string) func(context.Context, admin.Cluster, *
 				if err != nil {
 					return err
 				}
-				cib.SetValue(&doc.Config, &n.Attributes, "nodes-"+n.ID, name, value)
+				cib.SetValue(&doc.Config, &doc.Config.Enter(n).Attributes, "nodes-"+n.ID, name, value)
 			}
 			return nil
 		})
@@ -117,6 +117,13 @@ func Fenceable(st *command.State, name string) error {
 			Next("crm configure property fencing-enabled=true, with a device").
 			NextByAPI("apply a definition with fencing-enabled=true and a fence device")
 	}
+	if guest := st.Document.Config.RemoteNode(name); guest != nil && guest.Launcher != "" { // the stop of its launcher fences it
+		if st.Remote(guest.Name).Vacant() {
+			return admin.Failf("wrong-state", "%s is not connected, and runs nothing of the cluster", name).
+				Next("crm resource stop %s switches it off", guest.Launcher)
+		}
+		return nil
+	}
 	devices := false
 	cib.EachResource(&st.Document.Config, func(r, _ *cib.Resource) { devices = devices || strings.EqualFold(r.Class, "stonith") })
 	_, watched := command.Watchdog(st, name)
@@ -124,7 +131,7 @@ func Fenceable(st *command.State, name string) error {
 		return admin.Failf("no-fencing", "%s cannot be fenced: no fence device is configured", name).
 			Next("crm configure primitive NAME stonith:AGENT ...").NextByAPI("apply a definition with a fence device")
 	}
-	if x := st.Document.Status.Node(name); x != nil && x.Join == "down" && (st.Member(name) == nil || !st.Member(name).Online) {
+	if x := st.Document.Status.Node(name); x != nil && x.Join == "down" && (st.Node(name) == nil || !st.Node(name).Online) {
 		return admin.Failf("wrong-state", "%s is off already, as the cluster knows it", name)
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // removal says that a change leaves no resource, or less than half; "" = it does not.
@@ -74,7 +75,7 @@ func risks(base *editor.Snapshot, doc *cib.Document) []string {
 		if v, ok := cib.Value(r.Meta, "is-managed"); ok && !cib.IsTrue(v) {
 			out = append(out, fmt.Sprintf("%s is not managed: it is not recovered", r.ID))
 		}
-		if r.Kind != cib.Primitive || r.Class == "stonith" || r.Template != "" || r.Operations.IDRef != "" {
+		if r.Kind != cib.Primitive || r.Class == "stonith" || cib.IsConnectionAgent(r.Class, r.Provider, r.Type) || r.Template != "" || r.Operations.IDRef != "" {
 			return
 		}
 		if !slices.ContainsFunc(r.Operations.List, func(o cib.Operation) bool { return o.Name == "monitor" }) {
@@ -82,6 +83,11 @@ func risks(base *editor.Snapshot, doc *cib.Document) []string {
 		}
 	})
 	out = append(out, leaseRisks(doc)...)
+	for _, n := range doc.Config.RemoteNodes() {
+		if base.State != nil && !n.Container && base.State.Remote(n.Name) == nil {
+			out = append(out, command.NotJoined(n.Name))
+		}
+	}
 	if able := ableNodes(base, doc); able == 1 {
 		out = append(out, "only one node can run resources: nothing can fail over")
 	} else if able == 0 {
@@ -115,9 +121,11 @@ func ableNodes(base *editor.Snapshot, doc *cib.Document) int {
 		return -1
 	}
 	able := 0
-	for i := range doc.Config.Nodes {
-		n := &doc.Config.Nodes[i]
-		m := base.State.Member(n.Name)
+	for _, name := range admin.NodeNames(doc) {
+		if r := base.State.Remote(name); r != nil && r.Launcher != "" { // it ends with its host
+			continue
+		}
+		m, n := base.State.Node(name), cmp.Or(doc.Config.Node(name), &cib.Node{})
 		standby, _ := cib.Value(n.Attributes, "standby")
 		if m != nil && m.Online && !n.Witness && !cib.IsTrue(standby) && standby != "on" {
 			able++

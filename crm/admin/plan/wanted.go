@@ -113,7 +113,7 @@ func Wanted(now *editor.Snapshot, file *cib.Document) *cib.Document {
 		at := slices.IndexFunc(config.Nodes, func(n cib.Node) bool { return n.Name == old.Name })
 		if at < 0 {
 			member := now.State != nil && now.State.Member(old.Name) != nil
-			if member || len(file.Config.Nodes) == 0 {
+			if member || len(file.Config.Nodes) == 0 || old.Type == "remote" && config.RemoteNode(old.Name) != nil {
 				config.Nodes = append(config.Nodes, old.Clone())
 			}
 			continue

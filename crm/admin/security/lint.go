@@ -122,7 +122,7 @@ func when(is bool, text string) []string {
 	return nil
 }
 
-// services makes a check of all primitives but fence devices. weak gets each with the operations of its template before its own, and with the
+// services makes a check of all primitives but fence devices and connections. weak gets each with the operations of its template before its own, and with the
 // meta-attributes that it has or inherits, the nearest first.
 func services(text string, weak func(c *cib.Configuration, r *cib.Resource, meta []cib.AttributeSet) bool) func(*Facts) []string {
 	return func(f *Facts) (wrong []string) {
@@ -137,7 +137,7 @@ func services(text string, weak func(c *cib.Configuration, r *cib.Resource, meta
 			for ; parent != nil; parent = parents[parent] {
 				meta = slices.Concat(meta, parent.Meta)
 			}
-			if r.Kind == cib.Primitive && whole.Class != "stonith" && weak(c, &whole, slices.Concat(meta, c.ResourceDefaults)) {
+			if r.Kind == cib.Primitive && whole.Class != "stonith" && !cib.IsConnectionAgent(r.Class, r.Provider, r.Type) && weak(c, &whole, slices.Concat(meta, c.ResourceDefaults)) {
 				wrong = append(wrong, r.ID+": "+text)
 			}
 		})

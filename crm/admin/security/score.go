@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
+	"github.com/quorate/quorate/fencing"
 )
 
 // Facts are what is known of a cluster.
@@ -176,6 +177,28 @@ func unfenced(f *Facts) (wrong []string) {
 			wrong = append(wrong, "there is no fence device that is not stopped")
 		}
 	}
+	if len(wrong) == 0 {
+		wrong = unfencedRemoteNodes(doc, f.Now)
+	}
+	return wrong
+}
+
+// unfencedRemoteNodes finds the remote nodes that no device knows. Watchdogs and shared disks cannot fence them.
+func unfencedRemoteNodes(doc *cib.Document, now time.Time) (wrong []string) {
+	devices, _ := verify.FenceDevices(doc)
+	usable := verify.UsableFenceDevices(doc, now)
+	devices = slices.DeleteFunc(devices, func(d fencing.Device) bool {
+		return !slices.ContainsFunc(usable, func(u verify.FenceDevice) bool { return u.ID == d.ID && !command.ByDisk(u.Agent.Type) })
+	})
+	for _, n := range doc.Config.RemoteNodes() {
+		knows := func(d fencing.Device) bool {
+			answer, _ := d.Knows(n.Name)
+			return answer != fencing.No
+		}
+		if n.Launcher == "" && !slices.ContainsFunc(devices, knows) {
+			wrong = append(wrong, "no fence device is for the remote node "+n.Name)
+		}
+	}
 	return wrong
 }
 
@@ -216,9 +239,10 @@ func Alarms(s *command.State) (wrong []string) {
 }
 
 func links(f *Facts) (wrong []string) {
+	members := slices.DeleteFunc(slices.Clone(f.State.Document.Config.Nodes), func(n cib.Node) bool { return !command.FullNode(&n) })
 	for i := range f.State.Document.Config.Nodes {
 		n := &f.State.Document.Config.Nodes[i]
-		if c := &f.State.Document.Config; len(c.Cluster.Joining(n)) == 1 && len(c.Nodes) > 1 {
+		if c := &f.State.Document.Config; len(c.Cluster.Joining(n)) == 1 && len(members) > 1 {
 			wrong = append(wrong, n.Name+" has one link to the others")
 		}
 	}

@@ -76,7 +76,7 @@ func failures(c *model.Cluster, instances []explain.Instance) (list []string) {
 		if f.Op.LastRCChange > 0 {
 			when = " at " + admin.Clock(time.Unix(f.Op.LastRCChange, 0))
 		}
-		text := fmt.Sprintf("The %s of %s on %s failed%s: %s", f.Op.Operation, f.Resource.ID, f.Node.Name, when, reason)
+		text := fmt.Sprintf("The %s of %s on %s failed%s: %s", admin.Task(f.Op.Operation), f.Resource.ID, f.Node.Name, when, reason)
 		if f.Op.ExitReason == "" && f.Op.Output != "" {
 			lines := strings.Split(strings.TrimSpace(f.Op.Output), "\n")
 			text += "\n  | " + strings.Join(lines[max(0, len(lines)-shownOutput):], "\n  | ")

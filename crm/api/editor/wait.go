@@ -242,8 +242,12 @@ func (w *waiter) reason() string {
 // describeBusy says what is under way, or which fencing is about to be tried again.
 func describeBusy(st *command.State) string {
 	var list []string
-	for i := range st.Members {
-		m := &st.Members[i]
+	nodes := slices.Clone(st.Members)
+	for _, r := range st.Remotes {
+		nodes = append(nodes, r.Node)
+	}
+	for i := range nodes {
+		m := &nodes[i]
 		if failed := st.FencingFailures(m.Name); len(failed) > 0 && !m.Online && !m.Removed {
 			list = append(list, fmt.Sprintf("fencing of %s has failed and is tried again (%s)", m.Name, failed[0].Detail))
 		}

@@ -37,7 +37,8 @@ func (p *places) of(v *admin.View) *health.Placement {
 	defer p.mu.Unlock()
 	if old := p.view; old != nil && old.Leader == v.Leader && time.Since(p.made) < placementTime {
 		alike := old.State.Revision == v.State.Revision && health.Size(v.Document) > health.SmallCluster &&
-			slices.EqualFunc(old.State.Members, v.State.Members, func(a, b command.Member) bool { return a.Online == b.Online })
+			slices.EqualFunc(old.State.Members, v.State.Members, func(a, b command.Member) bool { return a.Online == b.Online }) &&
+			slices.EqualFunc(old.State.Remotes, v.State.Remotes, func(a, b *command.RemoteNode) bool { return a.Present() == b.Present() })
 		if old.State == v.State || alike {
 			return p.found
 		}

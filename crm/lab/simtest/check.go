@@ -48,6 +48,8 @@ type checker struct {
 	fences  int  // seen so far
 	// provided is when each exclusive service was last seen to work.
 	provided map[string]time.Duration
+	// containerWorked is when the container of the bundle was last seen running and not broken.
+	containerWorked time.Duration
 	// ledAt is when the newest leader began to act.
 	ledAt time.Duration
 }

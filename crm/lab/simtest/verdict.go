@@ -70,18 +70,38 @@ func (c *checker) verdict() {
 	})
 }
 
-// longDown names a service that should run and has not worked for longer than it takes to notice that; "" = there is none.
+// longDown names a service or remote node that should run and has not worked for longer than it takes to notice that; "" = there is none.
 func (c *checker) longDown() (down string) {
 	w := c.w
-	for _, name := range w.services() {
+	watch := func(name string, works bool) {
 		switch {
-		case w.provided(name) || c.provided[name] == 0, w.stoppedOnPurpose(name), name == containerLauncher: // that has a monitor a minute
+		case works || c.provided[name] == 0:
 			c.provided[name] = w.now
 		case w.now > c.provided[name]+verdictDelay+paceOfWrite*w.recentPace():
 			down = name
 		}
 	}
+	for _, name := range w.services() {
+		watch(name, name == containerLauncher && c.containerMayWork() || w.provided(name) || w.stoppedOnPurpose(name))
+	}
+	for _, m := range w.remotes {
+		if m.remote.launcher == "" { // a remote node has the name of its connection
+			watch(m.name, m.on && m.remote.process != nil)
+		}
+	}
 	return down
+}
+
+// containerMonitor is the interval of the monitor that a bundle gives its containers.
+const containerMonitor = time.Minute
+
+// containerMayWork reports whether the container runs and is broken since less than the interval of its monitor. Its connection
+// shows nothing of that.
+func (c *checker) containerMayWork() bool {
+	if c.w.provided(containerLauncher) {
+		c.containerWorked = c.w.now
+	}
+	return len(c.w.ledger.holders(containerLauncher)) > 0 && c.w.now <= c.containerWorked+containerMonitor
 }
 
 // stoppedOnPurpose reports whether a primitive has the target role Stopped, or the administrator's order to start it is still on its way.

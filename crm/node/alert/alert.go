@@ -9,6 +9,7 @@
 package alert
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -72,6 +73,21 @@ func nodeEvents(before *command.State, facts []command.NodeFact, at time.Time) (
 			continue // nothing new: a process was restarted, or it was said before
 		}
 		out = append(out, Event{Node, f.Name, at, map[string]string{"desc": desc, "nodeid": strconv.Itoa(int(m.NodeID))}})
+	}
+	return out
+}
+
+// RemoteEvents tells of the remote nodes, guests and containers that an entry has made come or go. They have no node id.
+func RemoteEvents(before, after *command.State, e *command.Entry) (out []Event) {
+	for was, is := range command.ChangedRemotes(before, after) {
+		if was.Present() == is.Present() {
+			continue
+		}
+		desc := "lost"
+		if is.Present() {
+			desc = "member"
+		}
+		out = append(out, Event{Node, cmp.Or(is, was).Node.Name, time.UnixMilli(e.Time), map[string]string{"desc": desc, "nodeid": "0"}})
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )
@@ -18,8 +19,6 @@ const (
 	lastPause  = time.Second
 	// attemptTime is how long an attempt may hang, on a fast network.
 	attemptTime = 3 * time.Second
-	// guestSilence is how long a guest or a container may be silent on an open stream. A snapshot or a busy host stops it for seconds.
-	guestSilence = 10 * time.Second
 	// maxAsked is how many other members look for a node.
 	maxAsked = 8
 )
@@ -215,7 +214,7 @@ func (r *Relay) judgeSilence(c *connection, known *command.RemoteNode) (report c
 	}
 	limit := w.Dead
 	if guest && c.stream != 0 {
-		limit = max(limit, guestSilence)
+		limit = max(limit, timing.GuestSilence)
 	}
 	from := max(c.heard.Add(limit-w.Dead/2), w.Returning)
 	if c.opening != nil {

@@ -92,3 +92,6 @@ func Table(doc *cib.Document) []Limit {
 		{"tool-leader", l.LeaderAnswers, "agents' tools stop waiting for a leader that is silent in raft"},
 	}
 }
+
+// GuestSilence is how long a guest or a container may be silent on an open stream. A snapshot or a busy host stops it for seconds.
+const GuestSilence = 10 * time.Second

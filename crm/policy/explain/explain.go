@@ -113,6 +113,8 @@ func nodeState(n *model.Node, now time.Time) string {
 		return ""
 	case n.Unclean:
 		return "unclean and must be fenced first"
+	case !n.Online && n.Kind == model.RemoteNode:
+		return "offline, as no member is connected to it"
 	case !n.Online:
 		return "offline"
 	case n.Pending:
@@ -219,6 +221,7 @@ func instance(c *model.Cluster, r *model.Resource, asked *model.Node) Instance {
 		in.Role = r.Next.String()
 	}
 	in.Why = in.why(c, r, asked)
+	in.Why = append(in.Why, remoteSentences(r)...)
 	in.Why = append(in.Why, roleSentences(c, r)...)
 	in.Why = append(in.Why, leaseSentences(c, r)...)
 	in.quorum = quorumSentence(c, r)
@@ -249,11 +252,11 @@ func (in *Instance) why(c *model.Cluster, r *model.Resource, asked *model.Node) 
 		return []string{fmt.Sprintf("%s is wanted on %s.", r.ID, in.Wanted)}
 	}
 	out := []string{in.wanted(own)}
-	if asked != nil {
+	if asked != nil || r.IsGuestConnection {
 		return out
 	}
 	return append(out, in.others(r, func(s *NodeScore) string {
-		if s.Node == in.Wanted {
+		if s.Node == in.Wanted || r.Connection && c.NodeByName(s.Node).IsRemoteKind() {
 			return ""
 		}
 		return against(s, own, r)

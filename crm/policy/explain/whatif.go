@@ -79,7 +79,7 @@ func (w *whatIf) unknown() error {
 }
 
 func (w *whatIf) inject(in simulate.Injection) error {
-	out, _, problems := simulate.Inject(w.in.Document, w.c, in, w.in.Now)
+	out, problems := simulate.InjectLive(w.in.Document, w.c, in, w.in.Now)
 	if len(problems) > 0 {
 		return w.fail("%s", strings.Join(problems, "; "))
 	}
@@ -169,7 +169,12 @@ func (w *whatIf) setAttribute(n *model.Node, name, value string) error {
 			return nil
 		}
 	}
-	return w.fail("node %s is not in the configuration, so it can have no attributes there", n.Name)
+	remote := out.Config.RemoteNode(n.Name)
+	if remote == nil {
+		return w.fail("node %s is not in the configuration, so it can have no attributes there", n.Name)
+	}
+	out.Config.Enter(remote.Entry()).Attributes = setPair(nil, "nodes-"+n.ID, name, value)
+	return nil
 }
 
 // edited makes a copy of the document and finds the resource in it.

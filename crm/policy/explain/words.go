@@ -13,6 +13,9 @@ import (
 	"github.com/quorate/quorate/crm/policy/values"
 )
 
+// groupMembers names the colocation that keeps a group together. Other names that begin with # tie the parts of guests and bundles.
+const groupMembers = "#group-members"
+
 // words says in plain words what a contribution to r's score on n is.
 func words(c *model.Cluster, r *model.Resource, n *model.Node, o model.Origin) string {
 	switch o.Kind {
@@ -37,7 +40,10 @@ func words(c *model.Cluster, r *model.Resource, n *model.Node, o model.Origin) s
 	case model.OriginColocation:
 		return colocated(c, o)
 	case model.OriginDependent:
-		if strings.HasPrefix(o.ID, "#") {
+		if strings.HasPrefix(o.ID, "#") && o.ID != groupMembers {
+			return fmt.Sprintf("%s, which belongs to it, is drawn there", o.Text)
+		}
+		if o.ID == groupMembers {
 			return fmt.Sprintf("%s, a later member of the same group, is drawn there", o.Text)
 		}
 		return fmt.Sprintf("%s, which is to be with it (colocation %s), is drawn there", o.Text, o.ID)
@@ -59,6 +65,9 @@ func words(c *model.Cluster, r *model.Resource, n *model.Node, o model.Origin) s
 	case model.OriginInstance:
 		return limit(c, o)
 	case model.OriginContainer:
+		if o.ID == "remote node" {
+			return "it can run on members only"
+		}
 		return strings.TrimSpace("bound to its container " + o.ID)
 	case model.OriginMultiActive:
 		return "active more than once (meta attribute multiple-active)"
@@ -113,8 +122,11 @@ func colocated(c *model.Cluster, o model.Origin) string {
 			where = ", which is on " + p.Assigned.Name
 		}
 	}
-	if strings.HasPrefix(o.ID, "#") {
+	if o.ID == groupMembers {
 		return fmt.Sprintf("member of the same group as %s%s", o.Text, where)
+	}
+	if strings.HasPrefix(o.ID, "#") {
+		return fmt.Sprintf("belongs to %s%s", o.Text, where)
 	}
 	return fmt.Sprintf("colocation %s with %s%s", o.ID, o.Text, where)
 }

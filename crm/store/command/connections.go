@@ -3,7 +3,6 @@ package command
 import (
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/rule"
@@ -91,43 +90,11 @@ func (s *State) IsContainer(node string) bool {
 
 // connections finds the connections that resources are or imply, by the name of their node.
 func connections(c *cib.Configuration) (found map[string]connection) {
-	add := func(name string, bundle bool) {
+	for _, n := range c.RemoteNodes() {
 		if found == nil {
 			found = map[string]connection{}
 		}
-		found[name] = connection{bundle}
+		found[n.Name] = connection{n.Container}
 	}
-	var walk func(list []*cib.Resource)
-	walk = func(list []*cib.Resource) {
-		for _, r := range list {
-			guest, _ := cib.Value(r.Meta, "remote-node")
-			switch {
-			case r.Kind == cib.Group:
-				walk(r.Members)
-			case r.Kind == cib.Bundle && r.Bundle != nil && len(r.Members) > 0:
-				for replica := range replicas(r.Bundle) {
-					add(r.ID+"-"+strconv.Itoa(replica), true)
-				}
-			case r.Kind != cib.Primitive:
-			case cib.IsConnectionAgent(r.Class, r.Provider, r.Type):
-				add(r.ID, false)
-			case guest != "":
-				add(guest, false)
-			}
-		}
-	}
-	walk(c.Resources)
 	return found
-}
-
-// replicas is the number of containers of a bundle (docs/policy/inputs.md).
-func replicas(b *cib.BundleSpec) int {
-	for _, name := range [...]string{"replicas", "promoted-max", "masters"} {
-		if at := slices.IndexFunc(b.Attributes, func(a cib.Attr) bool { return a.Name == name }); at >= 0 {
-			if n, err := strconv.Atoi(b.Attributes[at].Value); err == nil && n > 0 {
-				return min(n, MaxMembers)
-			}
-		}
-	}
-	return 1
 }

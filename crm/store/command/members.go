@@ -158,7 +158,7 @@ func (n *State) addMember(a *MemberAdd, out *Outcome) error {
 }
 
 func (n *State) memberRemove(name string, out *Outcome) error {
-	if n.Remote(name) != nil {
+	if n.Remote(name) != nil || n.Feature >= Level4 && n.hasRemoteEntry(name) {
 		return n.removeRemote(name, out)
 	}
 	m := n.Member(name)

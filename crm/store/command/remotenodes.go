@@ -137,8 +137,21 @@ func (n *State) removeRemote(name string, out *Outcome) error {
 	}
 	n.dropPending(func(p *Pending) bool { return p.Node == name }, out)
 	n.dropRemote(name, out)
+	if n.hasRemoteEntry(name) {
+		d := *n.Document
+		d.Config.Nodes = slices.DeleteFunc(slices.Clone(d.Config.Nodes), func(c cib.Node) bool { return c.Name == name })
+		n.Document = &d
+		n.touch(cib.ObjectKey(cib.KindNode, name))
+		out.ConfigChanged = true
+	}
 	out.DecisionNeeded = true
 	return nil
+}
+
+// hasRemoteEntry reports whether the list of nodes has an entry for the permanent attributes of a remote node.
+func (s *State) hasRemoteEntry(name string) bool {
+	c := s.Document.Config.Node(name)
+	return c != nil && c.Type == "remote" && s.Member(name) == nil
 }
 
 // takesResult reports whether a result comes from the admitted process of its node, and for a remote node also for the first time.

@@ -267,12 +267,14 @@ var errTransientUtilization = coded(exitUnimplemented,
 
 // edit makes the change in a document, and returns the values that it deletes.
 func (o *attributeOptions) edit(doc *cib.Document, section string) (deleted []cib.NVPair, err error) {
-	if section == "status" && o.update {
+	if (section == "status" || section == "nodes") && o.update {
 		n, err := attributeNode(doc, o.node)
 		if err != nil {
 			return nil, err
 		}
-		if !slices.ContainsFunc(doc.Status.Nodes, func(s cib.NodeState) bool { return strings.EqualFold(s.Name, n.Name) }) {
+		if section == "nodes" {
+			doc.Config.Enter(n)
+		} else if !slices.ContainsFunc(doc.Status.Nodes, func(s cib.NodeState) bool { return strings.EqualFold(s.Name, n.Name) }) {
 			doc.Status.Nodes = append(doc.Status.Nodes, cib.NodeState{ID: n.ID, Name: n.Name})
 		}
 	}

@@ -289,7 +289,7 @@ func (c *cluster) waitFencing(node string, known int64, deadline time.Time) erro
 		}
 		after = s.Index
 		// A failed one is tried again by the cluster.
-		if last := lastFencing(s, node); last != nil && last.OK && last.Ended > known {
+		if last := lastFencing(s, node); last != nil && last.OK && last.Ended > known || s.GuestFencing(c.state, node) != nil {
 			return nil
 		}
 	}
@@ -357,12 +357,15 @@ func nodeState(doc *cib.Document, ed *cib.Editor, name string) (int, error) {
 	return ed.Node(n.Name, n.ID), nil
 }
 
-// findNode returns the configured node of that name, ignoring case, or id.
+// findNode returns the node of that name, ignoring case, or id. That of a remote node may be no part of the document.
 func findNode(doc *cib.Document, name string) (*cib.Node, error) {
 	for i := range doc.Config.Nodes {
 		if n := &doc.Config.Nodes[i]; strings.EqualFold(n.Name, name) || n.ID == name {
 			return n, nil
 		}
+	}
+	if remote := doc.Config.RemoteNode(name); remote != nil {
+		return remote.Entry(), nil
 	}
 	return nil, fmt.Errorf("node %s: %w", name, errNotSet)
 }

@@ -344,7 +344,7 @@ func (o *stonithOptions) unfence(c *cluster) error {
 	if err != nil {
 		return err
 	}
-	if m := c.state.Member(n.Name); m == nil || !m.Online {
+	if m := c.state.Node(n.Name); m == nil || !m.Online {
 		return coded(exitUnsatisfied, "%s is not there: it is unfenced when it joins", n.Name)
 	}
 	if len(devicesFor(c.doc, n.Name)) == 0 {
@@ -367,6 +367,9 @@ func (o *stonithOptions) fence(c *cluster) error {
 	n, err := findNode(c.doc, o.argument)
 	if err != nil {
 		return err
+	}
+	if guest := c.doc.Config.RemoteNode(n.Name); guest != nil && guest.Launcher != "" && c.state.Remote(n.Name).Vacant() {
+		return coded(exitUnsatisfied, "%s is not connected: stop %s to switch it off", n.Name, guest.Launcher)
 	}
 	since := time.Now()
 	if last := lastFencing(c.state, n.Name); last != nil && last.OK && since.Sub(time.UnixMilli(last.Ended)) < o.tolerance {

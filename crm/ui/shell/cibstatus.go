@@ -75,6 +75,9 @@ func (s *Shell) cmdPretendNode(c *call) error {
 	if err != nil {
 		return err
 	}
+	if n.Type == "remote" {
+		return hint(failf("refused", "%s is a remote node, whose state is that of its connection", n.Name), "crm explain RESOURCE --if 'node %s lost'", n.Name)
+	}
 	switch c.args[1] {
 	case "online":
 		return s.inject(c, simulate.Injection{Up: []string{n.Name}})

@@ -179,7 +179,7 @@ func (s *Shell) cmdToken(c *call) error {
 			return explain(err)
 		}
 		if c.json {
-			return s.printJSON(tokenView{Token: reply.Token, Node: req.Node, Expires: reply.Expires.UTC()})
+			return s.printJSON(tokenView{Token: reply.Token, Node: req.Node, Expires: reply.Expires.UTC(), Remote: req.Remote})
 		}
 		s.printf("%s\n", reply.Token)
 		if s.interactive {
@@ -201,8 +201,11 @@ func (s *Shell) cmdToken(c *call) error {
 			if node == "" {
 				node = "(any)"
 			}
+			if t.Remote {
+				node += " (remote)"
+			}
 			rows = append(rows, []string{t.ID, node, time.Unix(t.Expires, 0).Format(time.DateTime), t.Actor})
-			views = append(views, tokenView{ID: t.ID, Node: t.Node, Expires: time.Unix(t.Expires, 0).UTC(), Actor: t.Actor})
+			views = append(views, tokenView{ID: t.ID, Node: t.Node, Expires: time.Unix(t.Expires, 0).UTC(), Actor: t.Actor, Remote: t.Remote})
 		}
 		if c.json {
 			return s.printJSON(views)
@@ -372,6 +375,7 @@ func (s *Shell) cmdClusterStatus(c *call) error {
 		s.printf("\n")
 		s.table(rows)
 	}
+	s.showRemoteNodes(s.remoteNodes(c.ctx))
 	for _, w := range l.Warnings {
 		s.warn("%s", w)
 	}
@@ -393,7 +397,7 @@ func (s *Shell) cmdHealth(c *call) error {
 	if l.ClusterID == "" && l.Cluster == "" {
 		return failf("no-cluster", "this node is in no cluster")
 	}
-	return s.reportHealth(c, l, health.NodeFaults(l))
+	return s.reportHealth(c, l, append(health.NodeFaults(l), health.RemoteFaults(s.remoteNodes(c.ctx))...))
 }
 
 // authorityText says where the key of the cluster's authority is.
@@ -453,7 +457,7 @@ func (s *Shell) removeMember(ctx context.Context, cl *client.Client, name string
 	if err == nil {
 		return nil
 	}
-	if snap, other := s.load(ctx); other == nil {
+	if snap, other := s.load(ctx); other == nil && (snap.State == nil || snap.State.Remote(name) == nil) {
 		if _, unknown := admin.FindNode(snap.Doc, name); unknown != nil {
 			return unknown
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/quorate/quorate/crm/admin/drill"
 	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/api/editor"
-	"github.com/quorate/quorate/crm/cib"
 )
 
 // drillRow is the command crm drill.
@@ -44,7 +43,7 @@ func (s *Shell) cmdDrill(c *call) error {
 	if err != nil {
 		return err
 	}
-	list, err := scenarios(c, snap.Doc, drill.OnlineNodes(in))
+	list, err := scenarios(c, drill.LossesOf(in))
 	if err != nil {
 		return err
 	}
@@ -131,8 +130,8 @@ func printDrill(s *Shell, r *drill.Result) {
 	s.table(rows)
 }
 
-// scenarios reads what is to be played. nodes are those that are online.
-func scenarios(c *call, doc *cib.Document, nodes []string) ([]drill.Scenario, error) {
+// scenarios reads what is to be played.
+func scenarios(c *call, losses drill.Losses) ([]drill.Scenario, error) {
 	what, rest := "all", c.args
 	if len(rest) > 0 {
 		what, rest = rest[0], rest[1:]
@@ -145,7 +144,6 @@ func scenarios(c *call, doc *cib.Document, nodes []string) ([]drill.Scenario, er
 	} else if len(rest) > n {
 		return nil, c.usage("%q is too much", rest[n])
 	}
-	losses := drill.Losses{Document: doc, Online: nodes}
 	var sc drill.Scenario
 	var err error
 	switch what {

@@ -20,7 +20,7 @@ func (s *Shell) cmdFencingHistory(c *call) error {
 	list := st.Fencing
 	if len(c.args) == 1 {
 		list = slices.DeleteFunc(slices.Clone(list), func(f command.FencingRecord) bool { return !strings.EqualFold(f.Target, c.args[0]) })
-		if len(list) == 0 && st.Member(c.args[0]) == nil {
+		if len(list) == 0 && st.Node(c.args[0]) == nil && st.Document.Config.RemoteNode(c.args[0]) == nil {
 			return notFound("no node is called %q, and none of that name was fenced", c.args[0])
 		}
 	}

@@ -297,14 +297,11 @@ func (s *Shell) cmdHistoryInfo(c *call) error {
 		s.printf("Period: %s - %s\n", time.UnixMilli(list[0].at).Format(time.DateTime), time.UnixMilli(list[len(list)-1].at).Format(time.DateTime))
 	}
 	doc := s.completionDocument()
-	var nodes, resources []string
-	for _, n := range doc.Config.Nodes {
-		nodes = append(nodes, n.Name)
-	}
+	var resources []string
 	for _, r := range doc.Config.Resources {
 		resources = append(resources, r.ID)
 	}
-	s.printf("Nodes: %s\nResources: %s\n", strings.Join(nodes, " "), orNone(strings.Join(resources, " ")))
+	s.printf("Nodes: %s\nResources: %s\n", strings.Join(admin.NodeNames(doc), " "), orNone(strings.Join(resources, " ")))
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/peterh/liner"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
 )
 
@@ -344,11 +345,7 @@ func completeResources(s *Shell, words []string) []string {
 }
 
 func completeNodes(s *Shell, _ []string) []string {
-	var out []string
-	for _, n := range s.completionDocument().Config.Nodes {
-		out = append(out, n.Name)
-	}
-	return out
+	return admin.NodeNames(s.completionDocument())
 }
 
 func completeIDs(s *Shell, _ []string) []string {

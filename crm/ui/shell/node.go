@@ -104,7 +104,7 @@ func (s *Shell) cmdNodeAttribute(c *call) error {
 		return s.change(c.ctx, "crm node attribute "+c.args[0], func(doc *cib.Document) error {
 			n, err := admin.FindNode(doc, c.args[0])
 			if err == nil {
-				cib.SetValue(&doc.Config, &n.Attributes, "nodes-"+n.ID, c.args[2], c.args[3])
+				cib.SetValue(&doc.Config, &doc.Config.Enter(n).Attributes, "nodes-"+n.ID, c.args[2], c.args[3])
 			}
 			return err
 		})
@@ -128,6 +128,9 @@ func (s *Shell) cmdNodeUtilization(c *call) error {
 			n, err := admin.FindNode(doc, c.args[0])
 			if err != nil {
 				return nil, err
+			}
+			if c.args[1] == "set" {
+				n = doc.Config.Enter(n)
 			}
 			return &n.Utilization, nil
 		}}, c.args[1:])
@@ -259,11 +262,11 @@ func (s *Shell) cmdServer(c *call) error {
 			return err
 		}
 	}
-	for _, n := range snap.Doc.Config.Nodes {
-		if len(c.args) > 0 && !slices.ContainsFunc(c.args, func(name string) bool { return strings.EqualFold(name, n.Name) }) {
-			continue
+	for _, node := range admin.NodeNames(snap.Doc) {
+		named := slices.ContainsFunc(c.args, func(name string) bool { return strings.EqualFold(name, node) })
+		if named || len(c.args) == 0 && snap.Doc.Config.Node(node) != nil {
+			s.printf("%s\n", node)
 		}
-		s.printf("%s\n", n.Name)
 	}
 	return nil
 }
@@ -279,7 +282,7 @@ func (s *Shell) cmdNodeList(c *call) error {
 	if c.json {
 		views := []listedNode{}
 		for _, n := range cluster.Nodes {
-			views = append(views, listedNode{Name: n.Name, ID: n.ID, Online: n.Online, State: status.NodeState(n)})
+			views = append(views, listedNode{Name: n.Name, ID: n.ID, Online: n.Online, State: status.NodeState(n), Kind: status.NodeKind(n)})
 		}
 		return s.printJSON(views)
 	}
@@ -292,7 +295,7 @@ func (s *Shell) cmdNodeList(c *call) error {
 // showNode prints a node with its permanent attributes, in the words that scripts look for.
 func (s *Shell) showNode(n *model.Node) {
 	kind := "member"
-	if n.IsGuestKind() || n.Config != nil && n.Config.Type == "remote" {
+	if n.IsRemoteKind() {
 		kind = "remote"
 	}
 	if !n.Online {
@@ -348,6 +351,9 @@ func (s *Shell) cmdNodeShow(c *call) error {
 				}
 			}
 		}
+		if n.IsRemoteKind() {
+			s.printf("\t%s\n", connectionText(status.ViewNode(n)))
+		}
 		if state := status.NodeState(n); state != "online" && state != "OFFLINE" {
 			s.printf("\tstate: %s\n", state)
 		}
@@ -356,7 +362,9 @@ func (s *Shell) cmdNodeShow(c *call) error {
 		}
 		for i := range n.State.Attributes {
 			for _, p := range n.State.Attributes[i].Pairs {
-				s.printf("\t%s=%s (until the node restarts)\n", p.Name, p.Value)
+				if p.Name != cib.VacantAttribute && p.Name != cib.AbsentAttribute && p.Name != cib.ResumableAttribute {
+					s.printf("\t%s=%s (until the node restarts)\n", p.Name, p.Value)
+				}
 			}
 		}
 	}

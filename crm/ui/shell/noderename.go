@@ -21,6 +21,10 @@ func (s *Shell) cmdNodeRename(c *call) error {
 	if err != nil {
 		return err
 	}
+	if node.Type == "remote" {
+		return hint(failf("refused", "%s is a remote node, which has the name of its connection and cannot be renamed", node.Name),
+			"remove it (crm cluster remove %s), and let it join under the new name", node.Name)
+	}
 	r := &command.MemberRename{Name: node.Name, To: c.args[1], Force: s.opts.force}
 	if _, err := cl.Propose(c.ctx, &command.Entry{Kind: command.KindMemberRename, MemberRename: r}); err != nil {
 		return explain(err)

@@ -61,7 +61,8 @@ type (
 		Name   string `json:"name"`
 		ID     string `json:"id"`
 		Online bool   `json:"online"`
-		State  string `json:"state"` // in the words of crm status
+		State  string `json:"state"`          // in the words of crm status
+		Kind   string `json:"kind,omitempty"` // remote, guest or container; missing for a member
 	}
 	tokenView struct {
 		ID      string    `json:"id,omitempty"`
@@ -69,6 +70,7 @@ type (
 		Node    string    `json:"node,omitempty"`  // "" = any
 		Expires time.Time `json:"expires"`
 		Actor   string    `json:"actor,omitempty"`
+		Remote  bool      `json:"remote,omitempty"` // it is for a remote node or a guest
 	}
 	fencingView struct {
 		Time      time.Time `json:"time"`

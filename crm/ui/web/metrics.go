@@ -117,6 +117,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		judged(out, l, verdict)
 	}
 	nodes(out, view)
+	remoteNodes(out, view, st)
 	resources(out, view)
 	tickets(out, view)
 	configuration(out, st)

@@ -1,7 +1,7 @@
 // The view of one node: its state, what runs on it, its history, and the orders for it.
 import { h, patch } from './dom.js';
 import { failureList } from './failures.js';
-import { nodeFacts, nodeState } from './nodes.js';
+import { nodeFacts, nodeKind, nodeState } from './nodes.js';
 import { primitives } from './resources.js';
 import { details, live } from './store.js';
 import { serviceTable } from './table.js';
@@ -26,8 +26,9 @@ export default function view(root, name) {
       n.maintenance ? order('End maintenance', 'ready', 'primary', `End maintenance of ${name}`)
         : order('Start maintenance', 'maintenance', '', `Start maintenance of ${name}`),
     ];
+    const fencing = n.launcher ? `stops ${n.launcher}` : `cuts the power of ${name} or resets it`;
     patch(root,
-      heading({ crumb, title: name, state: nodeState(n), text: name === status.leader ? 'Node · leader of the cluster' : 'Node', tools }),
+      heading({ crumb, title: name, state: nodeState(n), text: name === status.leader ? 'Node · leader of the cluster' : nodeKind(n) ?? 'Node', tools }),
       looks && h('p.callout.info', { 'data-key': 'looks' }, icon('info'), h('span', looks)),
       h('div.columns', { 'data-key': 'columns' },
         h('div.stack',
@@ -39,7 +40,7 @@ export default function view(root, name) {
           card('Details', null, pairs(nodeFacts(n))),
           attributes.length > 0 && card('Attributes', null, pairs(attributes.map(([key, value]) => [key, h('code', value)]))),
           h('section.card.dangerous', { 'data-key': 'danger' }, h('header', h('h2', icon('power'), 'Danger zone')),
-            h('div.body', h('p', `Fencing cuts the power of ${name} or resets it, without stopping anything first. For planned work use standby.`),
+            h('div.body', h('p', `Fencing ${fencing}, without stopping anything first. For planned work use standby.`),
               h('div.tools', order(`Fence ${name}`, 'fence', 'danger.solid'), n.unclean && order(`Confirm that ${name} is off`, 'clearstate', 'danger')))))));
   };
 }

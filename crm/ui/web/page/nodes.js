@@ -3,13 +3,14 @@ import { h } from './dom.js';
 import { capital, count, latency } from './format.js';
 import { linkStates } from './links.js';
 import { live } from './store.js';
-import { icon, nodeLink, pairs, pill, tag } from './widgets.js';
+import { icon, nodeLink, pairs, pill, serviceLink, tag } from './widgets.js';
 
 /** With more nodes than this each gets one line. */
 const CARDS = 8;
 
 export function nodeState(n) {
   if (n.unclean) return { tone: 'bad', text: n.online ? 'To be fenced' : 'Lost, not fenced' };
+  if (!n.online && n.launcher && !n.host) return { tone: 'off', text: 'Not running' }; // its launcher shows whether it should
   if (!n.online) return { tone: 'bad', text: 'Offline' };
   if (n.maintenance) return { tone: 'warn', text: 'Maintenance' };
   if (n.standby) return { tone: 'off', text: 'Standby' };
@@ -38,24 +39,39 @@ function address(n, link) {
   return [h('code', link.address), broken ? marked(broken.up ? 'warn' : 'bad', broken.up ? 'degraded' : 'down') : slowest > 0 && h('span.soft', latency(slowest))];
 }
 
+const KINDS = { remote: 'Remote node', guest: 'Guest', container: 'Container' };
+
+/** nodeKind names what a node is that is no member. */
+export const nodeKind = n => KINDS[n.kind];
+
+function remoteFacts(n) {
+  if (!n.kind) return [];
+  const connection = ['Connection', n.relay ? h('span', 'From ', nodeLink(n.relay)) : 'None'];
+  return n.launcher ? [['Runs in', h('span', serviceLink(n.launcher), n.host && [' on ', nodeLink(n.host)])], connection] : [connection];
+}
+
 export const nodeFacts = n => [
+  ...remoteFacts(n),
   ...(n.addresses ?? []).map(link => [`Link ${link.name}`, address(n, link)]),
   ['Fencing', fencing(n)],
   [n.unclean ? 'Last ran' : 'Runs', count(n.running?.length ?? 0, 'resource')],
 ];
 
+const membersFirst = nodes => [...nodes.filter(n => !n.kind), ...nodes.filter(n => n.kind)];
+
 export function nodeCards(status) {
   const many = status.nodes.length > CARDS;
   const troubled = n => Number(nodeState(n).tone !== 'ok');
-  const nodes = many ? [...status.nodes].sort((a, b) => troubled(b) - troubled(a)) : status.nodes;
+  const nodes = membersFirst(status.nodes);
+  if (many) nodes.sort((a, b) => troubled(b) - troubled(a));
   return h(`section.nodes.${many ? 'many' : ''}`, { 'data-key': 'nodes', 'aria-label': 'Nodes' }, nodes.map(n => {
     const state = nodeState(n);
-    const leader = n.name === status.leader && tag('Leader');
+    const role = n.name === status.leader ? tag('Leader') : n.kind && tag(nodeKind(n));
     if (many) {
       return h(`div.node.is-${state.tone}`, { 'data-key': n.name, title: `${state.text}, ${count(n.running?.length ?? 0, 'resource')}` },
-        h(`span.marked.${state.tone}`, icon(state.tone)), nodeLink(n.name), state.tone === 'ok' ? leader : h('span.soft', state.text));
+        h(`span.marked.${state.tone}`, icon(state.tone)), nodeLink(n.name), state.tone === 'ok' ? role : h('span.soft', state.text));
     }
     return h(`article.card.node.is-${state.tone}`, { 'data-key': n.name },
-      h('header', h('h2', icon('node'), nodeLink(n.name), leader), pill(state)), pairs(nodeFacts(n)));
+      h('header', h('h2', icon('node'), nodeLink(n.name), role), pill(state)), pairs(nodeFacts(n)));
   }));
 }
