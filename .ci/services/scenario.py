@@ -69,10 +69,14 @@ class Scenario:
 
     def follow(self, page: str, adapt: Callable[[str], str], where: Callable[[manual.Block], list[Machine]]) -> None:
         env = {"PATH": "/usr/sbin:/usr/bin", "HOME": "/root", "LC_ALL": "C.UTF-8"}
+        token = ""
         for block in manual.blocks(page, adapt):
             for m in where(block):
                 enter = ("nsenter", "-t", str(m.pid), "-n", "-m", "-p", "-u", "-i", "-r", "-w", "--")
-                block.check(manual.shell("cd\n" + block.commands, *enter, env=env))
+                result = manual.shell("cd\n" + block.commands.replace("TOKEN", token), *enter, env=env)
+                block.check(result)
+                if "token create" in block.commands:
+                    token = max(result.stdout.split(), key=len)
 
     def records(self) -> list[tuple[float, str, str, str, str]]:
         return judge.read(f"{self.lab.dir}/common/ledger")

@@ -9,6 +9,7 @@ import sys
 import time
 
 import clients
+import database
 import examples
 import kinds
 import machines
@@ -80,7 +81,7 @@ install -d -o postgres -g postgres /run/postgresql /var/lib/postgresql"""
         self.sites, self.arbitrator = (self.north, self.south), lab.nodes[ARBITRATOR]
         for m in n:
             m.on()
-        self.make_database()
+        database.create(self.arbitrator)
         for site in self.sites:
             lab.form_cluster(site.name, site.nodes)
             site.configure(f'primitive power stonith:fence_lab params socket=/lab/power '
@@ -90,12 +91,6 @@ install -d -o postgres -g postgres /run/postgresql /var/lib/postgresql"""
         self.client.every = 0.2
         self.until("the table", lambda: self.client.query("create table rows (n bigint)") is not None)
         self.client.start()
-
-    def make_database(self) -> None:
-        self.arbitrator.run("sh", "-ec", f"""mount /dev/shared /srv/db; install -d -o postgres /srv/db/data
-runuser -u postgres -- {examples.postgresql_bin()}/initdb -D /srv/db/data -A trust -N --wal-segsize=1 \\
-    -c listen_addresses='*' -c shared_buffers=16MB -c min_wal_size=2MB -c max_wal_size=4MB
-echo 'host all postgres 10.77.0.0/24 trust' >>/srv/db/data/pg_hba.conf; umount /srv/db""")
 
     def machines_of(self, block: manual.Block) -> list[Machine]:
         north, south = self.north.nodes, self.south.nodes

@@ -47,6 +47,8 @@ var Codes = []Code{
 		[]string{"notice of a member", "malformed raft message", "heartbeat", "snapshot of a peer", "send snapshot", "datagram keys"}},
 	{"key-trouble", "A certificate or a key of the cluster could not be made, stored or renewed, or has expired.", "`crm key status` and `crm cluster health` say what is left; `crm key rotate` makes new ones.",
 		[]string{" CA", "certificate"}},
+	{"member-keys-unsaved", "A remote node could not store the keys of the members. After a restart it may refuse those that are new.", "Repair its state folder, or let it join again.",
+		[]string{"the keys of the members"}},
 	{"secret-unshared", "A stored secret could not be sealed for a new member, so what needs it cannot start there.", "`crm secret check` names it; `crm secret set` stores it for all.", []string{"a stored secret"}},
 	{"clocks-differ", "The clocks of two nodes differ. Rules with dates, tokens and the order of records depend on them.", "Run chronyd or systemd-timesyncd on all nodes.", []string{"the clocks of"}},
 	{"no-listener", "An address or a port cannot be used.", "Compare the node's links with `ip address`; `ss -lntup` shows who has the port.",

@@ -88,8 +88,8 @@ func (l *ledger) row(resource string) *row {
 	if r == nil {
 		r = &row{active: map[string]bool{}, released: true}
 		l.rows[resource] = r
-		l.order = append(l.order, resource)
-		slices.Sort(l.order)
+		at, _ := slices.BinarySearch(l.order, resource)
+		l.order = slices.Insert(l.order, at, resource)
 	}
 	return r
 }

@@ -168,7 +168,7 @@ func (c *checker) every(n uint64) uint64 {
 	if c.w.cfg.Long > 0 {
 		return 8 * n
 	}
-	return n
+	return n * uint64(1+len(c.w.fleet)/4)
 }
 
 // wholeEvery is at how many indexes one whole state is compared with those of the others.

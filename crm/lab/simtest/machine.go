@@ -531,7 +531,7 @@ func (p *process) output(out node.Output) {
 		})
 	}
 	if q := out.Question; q != nil {
-		w.after(w.between(0, w.thinking), func() {
+		w.after(w.leastThinking+w.between(0, w.thinking), func() {
 			p.input(func() { p.n.Decided(p.now(), p.wall(), q.Answer(w.cfg.Decide)) })
 		})
 	}

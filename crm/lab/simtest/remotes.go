@@ -65,33 +65,39 @@ type remoteProcess struct {
 	ran         map[runID]bool
 }
 
-// addRemotes makes the machines, and has those join that need a key.
+// addRemotes makes the machines of Config.Remotes.
 func (w *world) addRemotes() {
 	for _, x := range [...][2]string{{"r1"}, {"r2"}, {"g1", guestLauncher}, {"box-0", containerLauncher}} {
-		m := &machine{w: w, name: x[0], services: map[string]*service{}, started: map[string]agents.Start{}, runs: map[string]*run{},
-			remote: &remoteMachine{launcher: x[1], cuts: map[string]int{}}}
-		w.remotes = append(w.remotes, m)
-		if x[1] == "" {
-			m.powerOn()
-		}
-		if x[1] != containerLauncher {
-			w.operator.do("join of "+m.name, func(s *command.State) *command.Entry {
-				if s.Remote(m.name) != nil {
-					return nil
-				}
-				return &command.Entry{Kind: command.KindMemberAdd, MemberAdd: &command.MemberAdd{Name: m.name, Key: []byte(m.name), Feature: command.FeatureLevel, Remote: true}}
-			}, nil)
-		}
+		w.remotes = append(w.remotes, w.newRemote(x[0], x[1]))
 	}
 	w.every(100*time.Millisecond, w.noteTroubles)
 }
 
+// newRemote makes a machine that is no member, and has it join if it needs a key.
+func (w *world) newRemote(name, launcher string) *machine {
+	m := &machine{w: w, name: name, services: map[string]*service{}, started: map[string]agents.Start{}, runs: map[string]*run{},
+		remote: &remoteMachine{launcher: launcher, cuts: map[string]int{}}}
+	if launcher == "" {
+		m.powerOn()
+	}
+	if launcher != containerLauncher {
+		join := &command.MemberAdd{Name: name, Key: []byte(name), Feature: command.FeatureLevel, Remote: true}
+		w.operator.do("join of "+name, func(s *command.State) *command.Entry {
+			if s.Remote(name) != nil {
+				return nil
+			}
+			return &command.Entry{Kind: command.KindMemberAdd, MemberAdd: join}
+		}, nil)
+	}
+	return m
+}
+
 // hosts lists all machines that run services.
 func (w *world) hosts() []*machine {
-	if len(w.remotes) == 0 {
+	if len(w.remotes)+len(w.fleet) == 0 {
 		return w.machines
 	}
-	return slices.Concat(w.machines, w.remotes)
+	return slices.Concat(w.machines, w.remotes, w.fleet)
 }
 
 // services names those that run on exactly one machine when the cluster is at rest.

@@ -87,6 +87,7 @@ type world struct {
 	net        network
 	machines   []*machine // the members
 	remotes    []*machine
+	fleet      []*machine // further remote nodes, which a script has added and judges itself
 	power      powerSwitch
 	ledger     ledger
 	operations operations
@@ -97,6 +98,7 @@ type world struct {
 	places     int    // given to services so far
 
 	thinking           time.Duration  // longest decision
+	leastThinking      time.Duration  // what each decision takes on top of that
 	slowest, slowUntil time.Duration  // longest start or stop while agents are slow, and when they were last
 	migrates           time.Duration  // how long migrate_to takes; 0 = as other operations
 	lull               bool           // no fault is near
@@ -132,6 +134,8 @@ const maxLog = 4000 // lines of the trace that a failure shows at most
 const (
 	burstLength = 100 * time.Millisecond
 	maxBurst    = 10000
+	// burstOfRemote is what each node of a fleet adds.
+	burstOfRemote = 200
 )
 
 // at plans f.
@@ -149,7 +153,7 @@ func (w *world) run(until time.Duration) bool {
 		if w.burst++; e.at-w.burstAt > burstLength {
 			w.burst, w.burstAt = 0, e.at
 		}
-		if eights := max(1, len(w.machines)/8); w.burst > maxBurst*eights*eights { // each talks to each
+		if eights := max(1, len(w.machines)/8); w.burst > maxBurst*eights*eights+burstOfRemote*len(w.fleet) { // each talks to each
 			w.violate("contract", "%d events within %v: a storm", w.burst, burstLength)
 			return false
 		}

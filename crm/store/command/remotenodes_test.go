@@ -3,6 +3,8 @@ package command
 import (
 	"fmt"
 	"testing"
+
+	"github.com/quorate/quorate/crm/base/memcap"
 )
 
 func joinRemote(name, token string) *Entry {
@@ -77,6 +79,9 @@ func TestRemoteNodes_ReportOfAnotherConnectionCountsForNothing(t *testing.T) {
 
 func TestRemoteNodes_Limit(t *testing.T) {
 	t.Parallel()
+	if memcap.Rerun(t, 512) {
+		return
+	}
 	c := found(t, "n1")
 	full := *c.s
 	for i := range MaxRemoteNodes {

@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+"""Follows docs/guides/remote-node.md with PostgreSQL on the remote node, and then causes faults. Needs root."""
+import sys
+import time
+
+import database
+import scenario
+from database import MEMBERS, ONCE, OTHER, Database, crash, host_crash, kill
+from machines import NODES
+from scenario import Outcome, expect, says
+
+# The database starts on a member, and moves back.
+THERE_AND_BACK = dict.fromkeys(ONCE, 2)
+
+
+class Remote(Database):
+    guide, name = "guides/remote-node", "store1"
+
+    def provide(self) -> None:
+        self.other.on()
+        self.lab.recovered = lambda victim: self.active("vip") not in ([], [victim])
+
+    def on_member(self) -> None:
+        self.until("the database on a member", lambda: self.host("vip").name in MEMBERS)
+
+
+def shown(d: Remote) -> Outcome:
+    says(d.crm("explain", "pg"), OTHER)
+    says(d.crm("drill", "node", OTHER), "pg")
+    says(d.crm("metrics"), f'node="{OTHER}"')
+    says(d.other.run("crm_node", "-n"), OTHER)
+    d.other.run("crm_attribute", "-n", "rack", "-v", "7")
+    says(d.crm("node", "attribute", OTHER, "show", "rack"), "7")
+    d.other.run("crm", "audit", "verify")
+    return Outcome()
+
+
+def standby(d: Remote) -> Outcome:
+    d.crm("-w", "node", "standby", OTHER)
+    d.on_member()
+    d.crm("node", "online", OTHER)
+    return Outcome(THERE_AND_BACK)
+
+
+def restart(d: Remote) -> Outcome:
+    """The daemon of the remote node stops in order."""
+    d.other.restart_daemon()
+    d.on_member()
+    return Outcome(THERE_AND_BACK)
+
+
+def host_restart(d: Remote) -> Outcome:
+    d.relay().restart_daemon()
+    return Outcome()
+
+
+def host_power_off(d: Remote) -> Outcome:
+    m = d.relay()
+    m.off()
+    return Outcome(fenced=[m.name])
+
+
+def host_cable(d: Remote) -> Outcome:
+    m = d.relay()
+    m.cable(False)
+    d.happens("the fencing", m.name, "power", "off")
+    return Outcome(fenced=[m.name])
+
+
+def one_path(d: Remote) -> Outcome:
+    """Only the member that holds the connection does not reach the node."""
+    m = d.relay()
+    d.other.run("ip", "route", "add", "blackhole", NODES[m.name])
+    d.until("another connection", lambda: d.relay() != m and d.other.run("crm_node", "-q").strip() == "1")
+    d.other.run("ip", "route", "del", "blackhole", NODES[m.name])
+    return Outcome()
+
+
+def cable(d: Remote) -> Outcome:
+    d.other.cable(False)
+    d.on_member()
+    return Outcome(THERE_AND_BACK, [OTHER])
+
+
+def freeze(d: Remote) -> Outcome:
+    database.freeze(d.other)
+    d.on_member()
+    return Outcome(THERE_AND_BACK, [OTHER])
+
+
+def power_off(d: Remote) -> Outcome:
+    d.other.off()
+    d.on_member()
+    return Outcome(THERE_AND_BACK, [OTHER])
+
+
+def both_power_off(d: Remote) -> Outcome:
+    """The node is lost together with the member that holds its connection."""
+    m = d.relay()
+    m.off()
+    d.other.off()
+    d.on_member()
+    return Outcome(THERE_AND_BACK, [m.name, OTHER])
+
+
+def mistakes(d: Remote) -> Outcome:
+    """A wrong token, a node that has not joined and a wrong address hold up no other service, and nobody is fenced."""
+    token = d.crm("cluster", "token", "create", "late").strip()
+    refusal = d.other.run("sh", "-c", f"! crm cluster join {token} --remote --node late 2>&1")
+    says(refusal, "--remote")
+    d.crm("-w", "resource", "stop", OTHER)
+    d.crm("resource", "param", OTHER, "set", "server", "10.77.0.9")
+    d.crm("resource", "start", OTHER)
+    begin = time.time()
+    d.lab.configure("primitive late ocf:pacemaker:remote params server=10.77.0.8\nprimitive other ocf:noted:Dummy\n")
+    d.until("the other service", lambda: d.active("other"))
+    expect(time.time() - begin < 30, "the other service has waited for the start of a connection")
+    d.until("the failure", lambda: "10.77.0.9 port 3121" in d.crm("status"))
+    says(d.crm("status"), "late has not joined")
+    expect(d.verdict() != "healthy", d.crm("status"))
+    d.crm("-F", "configure", "delete", "late", "other")
+    d.crm("resource", "param", OTHER, "set", "server", NODES[OTHER])
+    d.crm("resource", "cleanup", OTHER)
+    return Outcome(THERE_AND_BACK)
+
+
+CASES = {case.__name__.replace("_", "-"): case for case in (
+    shown, crash, host_crash, host_restart, one_path, host_power_off, host_cable, cable, freeze, power_off, both_power_off, restart,
+    standby, kill, mistakes)}
+
+
+if __name__ == "__main__":
+    sys.exit(scenario.main(__doc__, Remote, CASES, list))
