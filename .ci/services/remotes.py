@@ -35,6 +35,22 @@ def shown(d: Remote) -> Outcome:
     return Outcome()
 
 
+def secrets(d: Remote) -> Outcome:
+    """The node gets the secret of the resource that it runs, and is not even asked about another one with a secret."""
+    for name, node in (("near", "n1"), ("far", OTHER)):
+        d.lab.any().run("crm", "secret", "set", name, input=f"/run/secret-of-{name}")
+        d.lab.configure(f"primitive {name} ocf:noted:Dummy params state=ref:store:{name}\nlocation {name}-on {name} inf: {node}\n")
+    d.rest()
+    d.other.run("test", "-e", "/run/secret-of-far")
+    runs = d.other.run("crm", "audit", "show")
+    expect(" far" in runs and " near" not in runs, runs)
+    d.crm("-w", "resource", "stop", "near", "far")
+    d.crm("configure", "delete", "near", "far")
+    d.crm("secret", "rm", "near")
+    d.crm("secret", "rm", "far")
+    return Outcome()
+
+
 def standby(d: Remote) -> Outcome:
     d.crm("-w", "node", "standby", OTHER)
     d.on_member()
@@ -125,7 +141,7 @@ def mistakes(d: Remote) -> Outcome:
 
 
 CASES = {case.__name__.replace("_", "-"): case for case in (
-    shown, crash, host_crash, host_restart, one_path, host_power_off, host_cable, cable, freeze, power_off, both_power_off, restart,
+    shown, secrets, crash, host_crash, host_restart, one_path, host_power_off, host_cable, cable, freeze, power_off, both_power_off, restart,
     standby, kill, mistakes)}
 
 
