@@ -1,6 +1,7 @@
 """PostgreSQL on the shared disk with a client that counts rows, on a node that is no member."""
 import json
 import os
+import re
 import signal
 import time
 
@@ -86,7 +87,10 @@ class Database(scenario.Scenario):
         since = time.time()
         self.until("rows", lambda: self.active("vip") == [OTHER] and self.client.sure > since)
         self.crm("-w", "resource", "cleanup")
-        expect(self.verdict() == "healthy", self.crm("status"))
+        status = self.crm("status")
+        notices = re.findall(r"^ +\* (?:Warning|Critical): .*", status, re.M)
+        # The cases do fence often enough for that alarm.
+        expect(self.verdict() == "healthy" or notices and all("(anomaly-fencing-burst)" in n for n in notices), status)
 
     def gap(self, begin: float) -> float:
         return self.client.gap(begin, time.time())

@@ -43,7 +43,7 @@ def secrets(d: Remote) -> Outcome:
     d.rest()
     d.other.run("test", "-e", "/run/secret-of-far")
     runs = d.other.run("crm", "audit", "show")
-    expect(" far" in runs and " near" not in runs, runs)
+    expect("resource=far " in runs and "resource=near " not in runs, runs)
     d.crm("-w", "resource", "stop", "near", "far")
     d.crm("configure", "delete", "near", "far")
     d.crm("secret", "rm", "near")

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/store/replica"
 )
 
 // servicesOfRemote is how many resources each node of a fleet runs.
@@ -173,7 +174,8 @@ func (f *fleet) config(timed bool) Config {
 		}
 		return d, err
 	}
-	return Config{Seed: 3, Nodes: 7, kind: fencePlain, Settle: 5 * time.Minute, Verbose: *debugFlag, script: f.play, Decide: decide}
+	return Config{Seed: 3, Nodes: 7, kind: fencePlain, Settle: 5 * time.Minute, Verbose: *debugFlag, script: f.play, Decide: decide,
+		Replica: replica.Config{SnapshotEntries: 10000}} // as in the daemon
 }
 
 func TestFleet(t *testing.T) {

@@ -47,6 +47,11 @@ func (h *dispatchWindow) apply(s *command.State, outcomes []command.Outcome) {
 			online++
 		}
 	}
+	for _, r := range s.Remotes {
+		if r.Node.Online {
+			online++
+		}
+	}
 	h.limit = max(minWindow, min(maxWindow, command.MaxPending/2/max(online, 1)))
 }
 

@@ -50,9 +50,10 @@ func (w *World) resend() time.Duration { return 500*time.Millisecond + 2*w.Excha
 
 // Relay holds the connections of one member.
 type Relay struct {
-	name   string
-	member Member
-	w      World
+	name    string
+	member  Member
+	w       World
+	pending pendingActions // of w.State
 
 	connections []*connection // sorted by node
 	byStream    map[Stream]*connection
@@ -266,29 +267,31 @@ func (r *Relay) Work(w World) {
 	if !r.dirty && !changed && w.Now < r.due {
 		return
 	}
+	if w.State != r.w.State {
+		r.pending = pendingIn(w.State, r.name)
+	}
 	paused := r.due != never && w.Now > r.due.Add(w.Dead/heartbeatsInDeadTime)
 	r.w, r.due = w, never
 	r.expireProbes()
-	pending := r.pendingByNode()
 	var reports []command.ConnectionReport
-	var results []command.Result
+	underWay := false
 	for _, c := range slices.Clone(r.connections) {
 		if paused || !w.Quorate {
 			c.search = nil // the fault may be this member's
 		}
-		if c = r.follow(c, pending); c == nil {
+		if c = r.follow(c); c == nil {
 			continue
 		}
-		r.passOn(c, pending.actions[c.target.Node])
-		results = append(results, r.offerResults(c)...)
-		if report := r.reportOn(c, pending); report != nil {
+		r.passOn(c, r.pending.actions[c.target.Node])
+		underWay = r.acknowledge(c) || underWay
+		if report := r.reportOn(c); report != nil {
 			reports = append(reports, *report)
 		}
 	}
 	reports = append(reports, r.lookForUnreached()...)
 	r.dirty = false
-	for list := range slices.Chunk(results, maxResults) {
-		r.member.Propose(&command.Entry{Kind: command.KindResults, Results: list})
+	if !underWay && w.Quorate {
+		r.offerResults()
 	}
 	for list := range slices.Chunk(reports, maxResults) {
 		r.member.Propose(&command.Entry{Kind: command.KindConnections, Connections: list})
@@ -309,16 +312,25 @@ type pendingActions struct {
 	actions   map[string][]*command.Pending // by the remote node that is to run them
 	openings  map[command.ActionID]bool     // operations of connections on this member
 	migrating map[string]bool               // resources
+	fencing   map[string]bool               // nodes
 }
 
-func (r *Relay) pendingByNode() pendingActions {
-	found := pendingActions{map[string][]*command.Pending{}, map[command.ActionID]bool{}, map[string]bool{}}
-	for i := range r.w.State.Pending {
-		p := &r.w.State.Pending[i]
+func pendingIn(s *command.State, relay string) pendingActions {
+	found := pendingActions{map[string][]*command.Pending{}, map[command.ActionID]bool{}, map[string]bool{}, map[string]bool{}}
+	held := map[string]bool{}
+	for _, r := range s.Remotes {
+		if r.Relay == relay {
+			held[r.Node.Name] = true
+		}
+	}
+	for i := range s.Pending {
+		p := &s.Pending[i]
 		switch {
-		case p.Node == r.name && p.IsConnection():
+		case p.Fences():
+			found.fencing[p.Target] = true
+		case p.Node == relay && p.IsConnection():
 			found.openings[p.ID] = true
-		case r.connection(p.Node) != nil:
+		case held[p.Node]:
 			found.actions[p.Node] = append(found.actions[p.Node], p)
 		}
 		if p.Task == "migrate_to" || p.Task == "migrate_from" {
@@ -329,8 +341,8 @@ func (r *Relay) pendingByNode() pendingActions {
 }
 
 // follow brings a connection into line with the state. It returns the one that its node has now, or nil.
-func (r *Relay) follow(c *connection, pending pendingActions) *connection {
-	w, name := &r.w, c.target.Node
+func (r *Relay) follow(c *connection) *connection {
+	w, name, pending := &r.w, c.target.Node, &r.pending
 	known := w.State.Remote(name)
 	if c.opening != nil && w.Leaving && (known.Vacant() || known.Absent) && c.stream == 0 {
 		r.cancelOpening(w, c) // this member does not stay for a node that may never come

@@ -130,12 +130,12 @@ func (r *Relay) expireProbes() {
 }
 
 // reportOn returns what the cluster has to be told of a connection now, or nil.
-func (r *Relay) reportOn(c *connection, pending pendingActions) *command.ConnectionReport {
+func (r *Relay) reportOn(c *connection) *command.ConnectionReport {
 	if c.stopped {
 		return nil
 	}
 	w := &r.w
-	if c.launcher != "" && pending.migrating[c.launcher] && c.stream != 0 {
+	if c.launcher != "" && r.pending.migrating[c.launcher] && c.stream != 0 {
 		c.heard, c.search = w.Now, nil // a live migration stops the guest for a while
 	}
 	report := r.judge(c)
@@ -170,7 +170,7 @@ func (r *Relay) judge(c *connection) (report command.ConnectionReport) {
 	switch {
 	case c.problem == stillThere && c.opening == nil && !known.Absent:
 		return r.failure(c, nil)
-	case c.problem == stillThere, w.State.BeingFenced(c.target.Node) && !r.admitted(w.State, c):
+	case c.problem == stillThere, r.pending.fencing[c.target.Node] && !r.admitted(w.State, c):
 	case !r.admitted(w.State, c):
 		return command.ConnectionReport{Event: command.ConnectionUp, Incarnation: c.hello.Incarnation, Boot: c.hello.Boot}
 	case c.leaving && !w.State.TransientValue(c.target.Node, "shutdown").Set:

@@ -65,12 +65,11 @@ func clip(text string, most int) string {
 	return strings.ToValidUTF8(text[:min(len(text), most)], "")
 }
 
-// offerResults tells the node which results are recorded, and returns those to propose now. They always begin with the oldest that
-// is not recorded, so none overtakes another.
-func (r *Relay) offerResults(c *connection) []command.Result {
+// acknowledge tells the node which results are recorded. It reports whether others are on their way into the log.
+func (r *Relay) acknowledge(c *connection) (underWay bool) {
 	w := &r.w
-	if !r.admitted(w.State, c) {
-		return nil
+	if len(c.results) == 0 || !r.admitted(w.State, c) {
+		return false
 	}
 	if last := w.State.Remote(c.target.Node).LastCall; last > c.recorded {
 		c.recorded = last
@@ -83,11 +82,30 @@ func (r *Relay) offerResults(c *connection) []command.Result {
 		r.send(c, m)
 	}
 	c.results = slices.DeleteFunc(c.results, func(res command.Result) bool { return res.CallID <= c.recorded })
-	if len(c.results) == 0 || !w.Quorate || c.offered > c.recorded && !r.wake(c.offeredAt.Add(w.resend())) {
-		return nil
+	return c.offered > c.recorded && !r.wake(c.offeredAt.Add(w.resend()))
+}
+
+// offerResults proposes the results of all nodes together, since each entry costs every member time. Those of a node always begin
+// with the oldest that is not recorded, so none overtakes another.
+func (r *Relay) offerResults() {
+	var entry []command.Result
+	propose := func() {
+		if len(entry) > 0 {
+			r.member.Propose(&command.Entry{Kind: command.KindResults, Results: entry})
+			r.wake(r.w.Now.Add(r.w.resend()))
+		}
+		entry = nil
 	}
-	list := c.results[:min(len(c.results), maxResults)]
-	c.offered, c.offeredAt = list[len(list)-1].CallID, w.Now
-	r.wake(w.Now.Add(w.resend()))
-	return list
+	for _, c := range r.connections {
+		if len(c.results) == 0 || !r.admitted(r.w.State, c) {
+			continue
+		}
+		list := c.results[:min(len(c.results), maxResults)]
+		if len(entry)+len(list) > maxResults {
+			propose() // the results of a node stay in one entry: if that were the second of two, it could pass the first
+		}
+		entry = append(entry, list...)
+		c.offered, c.offeredAt = list[len(list)-1].CallID, r.w.Now
+	}
+	propose()
 }

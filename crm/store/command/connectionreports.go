@@ -94,8 +94,11 @@ func (s *State) admits(report *ConnectionReport) bool {
 
 // BeingFenced reports whether a fencing of a node is under way.
 func (s *State) BeingFenced(node string) bool {
-	return slices.ContainsFunc(s.Pending, func(p Pending) bool { return p.Task == "stonith" && p.Target == node && p.FenceOp != "on" })
+	return slices.ContainsFunc(s.Pending, func(p Pending) bool { return p.Fences() && p.Target == node })
 }
+
+// Fences reports whether an action switches its target off or cuts it off. An unfencing does not.
+func (p *Pending) Fences() bool { return p.Task == "stonith" && p.FenceOp != "on" }
 
 // connectionUp admits the process of a remote node, and ends the operation that has opened the connection.
 //
