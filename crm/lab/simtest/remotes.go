@@ -255,6 +255,8 @@ func (w *world) remoteUnrest(s *command.State) string {
 		switch {
 		case !m.online(s):
 			return m.name + " is not online in the document"
+		case len(s.Remote(m.name).Unreached) > 0:
+			return fmt.Sprintf("%v have not reached %s again", s.Remote(m.name).Unreached, m.name)
 		case m.clones("cd") != want:
 			return fmt.Sprintf("%d instances of the clone run on %s", m.clones("cd"), m.name)
 		}
