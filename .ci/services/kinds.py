@@ -289,9 +289,11 @@ rpl_semi_sync_slave_enabled=ON
 rpl_semi_sync_master_wait_point=AFTER_SYNC
 rpl_semi_sync_master_timeout=3600000
 init-rpl-role=SLAVE"""
+    # Before a demote the agent makes the primary read-only. Without a replica that waits for a commit which cannot end, so the
+    # notification takes its whole timeout.
     text = f"""primitive my ocf:noted:mariadb params binary=/usr/sbin/mariadbd config=/etc/mysql/lab.cnf pid=/run/mysqld/mysqld.pid socket=/run/mysqld/mysqld.sock \\
   node_list="@NODES@" replication_user=repl replication_passwd=rp test_user=root test_table=mysql.user \\
-  op start timeout=120s op stop timeout=120s op promote timeout=120s op demote timeout=120s op notify timeout=90s \\
+  op start timeout=120s op stop timeout=120s op promote timeout=120s op demote timeout=120s op notify timeout=30s \\
   op monitor interval=2s role=Promoted timeout=30s op monitor interval=5s role=Unpromoted timeout=30s
 clone myc my meta promotable=true notify=true
 primitive myip ocf:noted:IPaddr2 params ip={ADDRESS} cidr_netmask=24 nic=eth0 op monitor interval=10s timeout=20s
