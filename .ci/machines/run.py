@@ -2,7 +2,7 @@
 """The built packages on emulated Debian machines with kernels of their own, through faults; judged from outside.
 
 Needs root, an x86-64 host that does nothing else, and the packages of "make dist". Without a case it runs all but
-those of ON_REQUEST in cases.py. The cases of the cluster pacemaker build on each other.
+the cluster pacemaker and four further cases, which docs/guarantees.md names. The cases of the cluster pacemaker build on each other.
 """
 import argparse
 import fcntl

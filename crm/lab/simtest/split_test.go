@@ -54,6 +54,24 @@ func TestTwoNodes_SlowRace(t *testing.T) {
 	}
 }
 
+// That holds for a device that takes as long as many a BMC does, and a little longer than last time.
+func TestTwoNodes_VerySlowRace(t *testing.T) {
+	for seed, took := range []time.Duration{14 * time.Second, 20 * time.Second, 40 * time.Second} {
+		cfg := Config{Seed: uint64(seed + 1), Nodes: 2, kind: fenceStatus, script: func(w *world) {
+			w.power.slow = took
+			_, other := w.pair()
+			w.terminate(other)
+			w.run(w.now + took + 40*time.Second)
+			leader, other := w.pair()
+			w.power.slow = took + took/8
+			w.cutFor(3*took, both(leader, other))
+			w.run(w.now + 3*took - time.Second)
+			w.want(len(w.power.log) == 2 && w.runsOn(leader), "%s does not run everything; fencings: %v", leader.name, w.power.log)
+		}}
+		fail(t, simulate(t, cfg), cfg)
+	}
+}
+
 // The same holds for the first fencing by a device that has always answered at once.
 func TestTwoNodes_FirstRace(t *testing.T) {
 	for seed := uint64(1); seed <= 4; seed++ {

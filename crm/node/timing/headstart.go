@@ -13,11 +13,13 @@ import (
 const (
 	// LeastHeadStart is how much later than the leader the other one of two voters fences, at least; maxHeadStart at most.
 	LeastHeadStart = 2 * time.Second
-	maxHeadStart   = 15 * time.Second
+	maxHeadStart   = 90 * time.Second
 	// FirstHeadStart is that for a device whose time is not known.
 	FirstHeadStart = 8 * time.Second
 	// raceMargin is by how much two nodes may differ in noticing a cut.
 	raceMargin = 500 * time.Millisecond
+	// A device may take a fifth longer than it did last time.
+	slowerBy = 5
 )
 
 // HeadStart is how long the one of two voters that did not lead waits before it fences the other. A device does what it was told also when
@@ -36,6 +38,9 @@ func HeadStart(s *command.State, devices []fencing.Device, racing func(device st
 			return LeastHeadStart
 		}
 		took, tried := shownTime(s, d.ID)
+		if tried {
+			took += took / slowerBy
+		}
 		// Who has lost its reservation of a disk cannot take that of the other, so devices that unfence have one winner.
 		if !tried && !d.Unfences && racing(d.ID) {
 			took = FirstHeadStart - raceMargin

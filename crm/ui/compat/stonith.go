@@ -142,7 +142,7 @@ func (o *stonithOptions) run() error {
 		if err != nil {
 			return err
 		}
-		return c.propose(&command.Entry{Kind: command.KindConfirmDown, ConfirmDown: &command.ConfirmDown{Node: n.Name}})
+		return confirmOff(c, n.Name)
 	case "history":
 		return o.history(c)
 	case "register-level", "deregister-level":
@@ -393,4 +393,16 @@ func lastFencing(s *command.State, node string) *command.FencingRecord {
 		}
 	}
 	return nil
+}
+
+// confirmOff tells the cluster that a node is off. That takes a quorum, which one of two nodes does not have.
+func confirmOff(c *cluster, node string) error {
+	err := c.propose(&command.Entry{Kind: command.KindConfirmDown, ConfirmDown: &command.ConfirmDown{Node: node}})
+	if err == nil || c.client == nil {
+		return err
+	}
+	if l, unknown := c.local(); unknown == nil && !l.Quorate {
+		return fmt.Errorf("%w; without quorum, confirm it by \"crm cluster recover %s\"", err, node)
+	}
+	return err
 }
