@@ -29,7 +29,7 @@ def shown(d: Remote) -> Outcome:
     says(d.crm("drill", "node", OTHER), "pg")
     says(d.crm("metrics"), f'node="{OTHER}"')
     says(d.other.run("crm_node", "-n"), OTHER)
-    d.other.run("crm_attribute", "-n", "rack", "-v", "7")
+    d.other.run("crm_attribute", "-l", "forever", "-n", "rack", "-v", "7")
     says(d.crm("node", "attribute", OTHER, "show", "rack"), "7")
     d.other.run("crm", "audit", "verify")
     return Outcome()

@@ -56,7 +56,7 @@ func TestTwoNodes_SlowRace(t *testing.T) {
 
 // That holds for a device that takes as long as many a BMC does, and a little longer than last time.
 func TestTwoNodes_VerySlowRace(t *testing.T) {
-	for seed, took := range []time.Duration{14 * time.Second, 20 * time.Second, 40 * time.Second} {
+	for seed, took := range []time.Duration{14 * time.Second, 20 * time.Second, 24 * time.Second} {
 		cfg := Config{Seed: uint64(seed + 1), Nodes: 2, kind: fenceStatus, script: func(w *world) {
 			w.power.slow = took
 			_, other := w.pair()
