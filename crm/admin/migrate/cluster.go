@@ -256,29 +256,29 @@ func (w *world) observeQuorate(ctx context.Context) {
 	}
 }
 
-// observePacemaker asks for the DC's state between two reads of the CIB, so that idle is said of that very CIB.
+// observePacemaker asks for the DC's state between two reads of the CIB, so that idle is said of that very CIB. It does so
+// only when nothing else is awaited, because these tools compete for the processor with the probes.
 func (w *world) observePacemaker(ctx context.Context, disks []version) {
-	before, err := queryCIB(ctx)
-	if err != nil || dcOf(before.doc) == "" {
+	live, err := queryCIB(ctx)
+	if err != nil || dcOf(live.doc) == "" {
 		return
 	}
-	w.live = before
-	idle := isIdle(ctx, dcOf(before.doc))
-	if idle {
-		if w.live, err = queryCIB(ctx); err != nil {
-			return
-		}
-	}
-	doc := w.live.doc
+	doc := live.doc
 	c, err := policy.State(policy.Input{Document: doc, Now: time.Now(), Quorate: true})
 	if err != nil {
 		return
 	}
-	idle = idle && versionOf(doc) == versionOf(before.doc) && doc.Head.NumUpdates == before.doc.Head.NumUpdates
-	w.Pacemaker = &steps.Pacemaker{Maintenance: inMaintenance(doc), Idle: idle, Configured: len(doc.Config.Resources) > 0, Version: fmt.Sprint(versionOf(doc))}
+	w.live = live
+	w.Pacemaker = &steps.Pacemaker{Maintenance: inMaintenance(doc), Configured: len(doc.Config.Resources) > 0, Version: fmt.Sprint(versionOf(doc))}
 	for i := range w.Nodes {
 		n := c.NodeByName(w.Nodes[i].Name)
 		w.Nodes[i].Joined = n != nil && n.Online && !n.Pending && !n.Unclean
 		w.Nodes[i].Saved = disks[i] == versionOf(doc)
 	}
+	behind := slices.ContainsFunc(w.Nodes, func(n steps.Node) bool { return !n.Joined || !n.Saved })
+	if behind || !w.Pacemaker.Maintenance || !isIdle(ctx, dcOf(doc)) {
+		return
+	}
+	after, err := queryCIB(ctx)
+	w.Pacemaker.Idle = err == nil && versionOf(after.doc) == versionOf(doc) && after.doc.Head.NumUpdates == doc.Head.NumUpdates
 }

@@ -157,21 +157,27 @@ func masked(name string) bool {
 	return target == os.DevNull
 }
 
+func exists(name string) bool {
+	_, err := os.Lstat(name)
+	return err == nil
+}
+
 func isMember() bool {
 	_, err := os.Stat(filepath.Join(stateDir, "node", "raft", "log.db"))
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
 func observeHost(ctx context.Context) (*observation, error) {
-	units, err := showUnits(ctx, "ActiveState", pacemakerUnit, corosyncUnit, sbdUnit)
+	units, err := showUnits(ctx, "ActiveState", pacemakerUnit, corosyncUnit, sbdUnit, quorateUnit)
 	if err != nil {
 		return nil, err
 	}
 	o := &observation{Node: steps.Node{Reached: true, Pacemaker: units[0].running(), Corosync: units[1].running() || units[2].running(),
 		Masked: masked(pacemakerUnit) && masked(corosyncUnit), Tools: toolsAreOwn(), Member: isMember(),
 		SbdActive: units[2].running(), Armed: holdsWatchdog()}}
-	own, _, _ := readWatchdog(settingsFile) // a file that cannot be read blocks the move
+	own, marked, _ := readWatchdog(settingsFile) // a file that cannot be read blocks the move
 	o.Sbd = own.Sbd
+	o.Prepared = marked || units[3].running() || exists(filepath.Join(wantsDir, quorateUnit)) || exists(inCharge)
 	if doc, err := readCIB(cibFile); err == nil {
 		o.Disk = versionOf(doc)
 	}

@@ -111,7 +111,7 @@ func (m *mover) explain(err error) error {
 			text += fmt.Sprintf("\nnode %s: %v", name, why)
 		}
 	}
-	if m.formed && m.source == nil {
+	if m.formed && m.source == nil && !errors.Is(err, steps.ErrInterrupted) {
 		text += fmt.Sprintf("\ndoes the firewall let 5404/tcp and %d/udp through between the nodes?", datagramPort(m.conf))
 	}
 	return admin.Failf("move-unfinished", "%s", text)
@@ -135,6 +135,7 @@ var stepTexts = map[steps.Kind]string{
 	steps.GateBack:       "checking that Pacemaker would change nothing",
 	steps.StartPacemaker: "starting Pacemaker",
 	steps.Thaw:           "ending Pacemaker's maintenance",
+	steps.Outrank:        "raising the version of Pacemaker's CIB above that of the lost nodes",
 	steps.Remove:         "removing Quorate",
 }
 
@@ -167,6 +168,8 @@ func (m *mover) do(ctx context.Context, s steps.Step) error {
 		return m.testFencing(ctx)
 	case steps.Freeze, steps.Thaw:
 		return setMaintenance(ctx, s.Kind == steps.Freeze)
+	case steps.Outrank:
+		return outrank(ctx, versionOf(m.world.live.doc))
 	case steps.Carry:
 		return m.carry(ctx)
 	case steps.InspectBack:

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
@@ -38,7 +39,8 @@ const (
 )
 
 // run runs a program and returns its standard output. The program gets no signal from the terminal, and none of the
-// variables by which Pacemaker's tools are led to a file or a shadow.
+// variables by which Pacemaker's tools are led to a file or a shadow. It ends with this process, so that it cannot undo
+// what the next coordinator does.
 func run(ctx context.Context, limit time.Duration, input []byte, program string, args ...string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -46,8 +48,10 @@ func run(ctx context.Context, limit time.Duration, input []byte, program string,
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), &complaint
 	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C"}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.WaitDelay = time.Second
+	runtime.LockOSThread() // The kernel sends that signal when the thread ends that has started the program.
+	defer runtime.UnlockOSThread()
 	out, err := cmd.Output()
 	if err == nil {
 		return out, nil
@@ -180,6 +184,13 @@ func setMaintenance(ctx context.Context, on bool) error {
 		change = "--update=true"
 	}
 	_, err := run(ctx, changeTime, nil, tool("crm_attribute"), change, "--type=crm_config", "--name="+maintenanceMode)
+	return err
+}
+
+// outrank gives Pacemaker's CIB a version that no change of the present one reaches.
+func outrank(ctx context.Context, present version) error {
+	head := fmt.Appendf(nil, `<cib admin_epoch="%d"/>`, present.AdminEpoch+1)
+	_, err := run(ctx, changeTime, head, tool("cibadmin"), "--modify", "--xml-pipe")
 	return err
 }
 

@@ -42,9 +42,12 @@ func toolsAreOwn() bool {
 	return err == nil && target != asideDir
 }
 
+// nextSuffix ends the name of a link that is about to take the place of a file.
+const nextSuffix = ".quorate-new"
+
 // relink makes a name a symbolic link, without a moment in which it is missing.
 func relink(target, name string) error {
-	next := name + ".quorate-new"
+	next := name + nextSuffix
 	if err := os.RemoveAll(next); err != nil {
 		return err
 	}
@@ -139,6 +142,9 @@ func restoreTools(ctx context.Context) error {
 			return err
 		}
 		usual := filepath.Join(toolsDir, e.Name())
+		if err := os.RemoveAll(usual + nextSuffix); err != nil {
+			return err
+		}
 		if target, _ := os.Readlink(usual); target != filepath.Join(inCharge, e.Name()) {
 			continue // An upgrade has put a newer tool there, or the link was never made.
 		}

@@ -57,6 +57,7 @@ const (
 	GateBack       Kind = "gate-back"       // Check that Pacemaker would change nothing.
 	StartPacemaker Kind = "start-pacemaker" // Switch the tools to Pacemaker, and unmask and start it on the nodes.
 	Thaw           Kind = "thaw"            // End Pacemaker's maintenance.
+	Outrank        Kind = "outrank"         // Raise the version of Pacemaker's CIB above any that a lost node can have.
 	Remove         Kind = "remove"          // Stop Quorate on the nodes, and put its state aside.
 	Enter          Kind = "enter"           // Commit the next phase.
 	Wait           Kind = "wait"            // Look again in a moment.
@@ -92,6 +93,8 @@ type Node struct {
 
 	// Member says that the node has the state of a Quorate cluster, and Daemon that its daemon answers.
 	Member, Daemon bool
+	// Prepared says that a move has changed something on the node, which it does before the node is a member.
+	Prepared bool
 	// Phase is the newest that the node has applied. Foreign says that its cluster has resources and was not taken over.
 	Phase   command.Phase
 	Foreign bool
@@ -111,6 +114,7 @@ type View struct {
 
 // Pacemaker is the state of Pacemaker's cluster.
 type Pacemaker struct {
+	// Idle is asked only when all nodes have joined, and have its maintenance on their disks.
 	Maintenance, Idle bool
 	// Configured says that there are resources.
 	Configured bool
@@ -262,12 +266,12 @@ func (m *Machine) unformed(v *View) Step {
 		return Step{Kind: Thaw}
 	case alone && m.done[Thaw]:
 		return end(errors.Join(m.failure, v.unreached("give the command again when it is back")))
+	case m.goal == Back && v.touched() == nil:
+		return end(v.unreached("Quorate may be left there"))
 	case m.failure != nil && !m.phase.Unmanaged():
 		return end(m.failure)
-	case members == nil && m.goal == Back:
-		return end(v.unreached("Quorate may be left there"))
-	case useless && m.goal == Back:
-		return Step{Kind: Remove, Nodes: members}
+	case m.goal == Back && (members == nil || useless):
+		return Step{Kind: Remove, Nodes: v.touched()}
 	case m.goal != Settle && !m.done[Form] && (members == nil || useless && partial):
 		if !m.done[Inspect] {
 			return Step{Kind: Inspect}
@@ -287,7 +291,7 @@ func (m *Machine) rehearsing(v *View) Step {
 	case m.failure != nil, m.retreat != nil, m.goal == Settle:
 		return end(errors.Join(m.retreat, m.failure))
 	case m.goal == Back:
-		return Step{Kind: Remove, Nodes: v.names(func(n *Node) bool { return n.Member })}
+		return Step{Kind: Remove, Nodes: v.touched()}
 	case !m.done[Inspect]:
 		return Step{Kind: Inspect}
 	case !m.done[Form] && v.names(func(n *Node) bool { return n.Reached && n.Phase == "" }) != nil:
@@ -470,9 +474,13 @@ func (m *Machine) thawing(v *View) Step {
 	if stopped := v.names(func(n *Node) bool { return n.Reached && (!n.Pacemaker || n.Masked || n.Tools) }); stopped != nil {
 		return Step{Kind: StartPacemaker, Nodes: stopped}
 	}
+	lost := v.names(func(n *Node) bool { return !n.Reached || !n.Joined })
 	switch away := v.names(func(n *Node) bool { return n.Reached && !n.Joined }); {
 	case v.Pacemaker == nil:
 		return m.wait("Pacemaker has no DC")
+	case !v.Pacemaker.Maintenance && lost != nil && !m.done[Thaw] && !m.done[Outrank]:
+		// A coordinator that was cut off may have begun the maintenance alone. Its CIB would win when it is back.
+		return Step{Kind: Outrank}
 	case !v.Pacemaker.Maintenance:
 		return m.enter(command.PhaseRehearsing)
 	case away != nil:
@@ -515,6 +523,11 @@ func (v *View) names(is func(*Node) bool) (names []string) {
 }
 
 func (v *View) all() []string { return v.names(func(*Node) bool { return true }) }
+
+// touched lists the nodes on which the way back has something to remove.
+func (v *View) touched() []string {
+	return v.names(func(n *Node) bool { return n.Member || n.Prepared })
+}
 
 // attached reports whether Pacemaker is known to run on the node, to be able to start, or to have the tools.
 func (n *Node) attached() bool { return n.Reached && (n.Pacemaker || !n.Masked || !n.Tools) }

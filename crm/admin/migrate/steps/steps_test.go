@@ -26,7 +26,7 @@ type machine struct {
 	off, cut                    bool
 	pacemaker, corosync, masked bool
 	live, disk                  config
-	member, daemon              bool
+	member, daemon, enabled     bool
 	// tools says that the tools are Quorate's, armed that it has the watchdog, and unfit that it cannot arm that.
 	tools, armed, unfit bool
 	phase               command.Phase
@@ -161,7 +161,7 @@ func (w *model) view(from *machine) *View {
 		if n.here() {
 			x = Node{Name: n.name, Reached: true, Pacemaker: n.pacemaker, Corosync: n.corosync, Masked: n.masked, Joined: n.pacemaker && from.pacemaker,
 				Saved: n.disk == from.live, Member: n.member, Daemon: n.member && n.daemon, Online: v.Quorum && w.quorum(n),
-				Tools: n.tools, Sbd: w.sbd && n.member, SbdActive: w.sbd && n.corosync, Armed: n.armed, Guarded: n.armed}
+				Prepared: n.enabled, Tools: n.tools, Sbd: w.sbd && n.member, SbdActive: w.sbd && n.corosync, Armed: n.armed, Guarded: n.armed}
 			if x.Daemon {
 				x.Phase = n.phase
 			}
@@ -206,6 +206,8 @@ func (w *model) changes(s Step, n *machine) []func() {
 		return []func(){func() { w.pacemakerAgrees = n.live.configured }}
 	case Freeze, Thaw:
 		return []func(){edit(s.Kind == Freeze, n.live.configured)}
+	case Outrank:
+		return []func(){func() { n.live.epoch += 2 }}
 	case LoadBack:
 		return []func(){edit(true, true)}
 	case Detach:
@@ -229,7 +231,7 @@ func (w *model) changes(s Step, n *machine) []func() {
 				w.fatalf("Quorate on %s is stopped with its services", n.name)
 			}
 			n.daemon = false
-		}, func() { n.member, n.phase = false, "" }}
+		}, func() { n.member, n.enabled, n.phase = false, false, "" }}
 	case Enter:
 		// The second effect is the answer, which can be lost.
 		return []func(){func() {
@@ -244,7 +246,12 @@ func (w *model) changes(s Step, n *machine) []func() {
 }
 
 func (w *model) form(from *machine) error {
-	err := w.effect(from, func() { from.member, from.daemon, w.members, w.phase = true, true, 1, "" })
+	for _, n := range w.nodes {
+		if err := w.effect(n, func() { n.daemon, n.enabled = true, true }); err != nil {
+			return err
+		}
+	}
+	err := w.effect(from, func() { from.member, w.members, w.phase = true, 1, "" })
 	if err == nil {
 		err = w.effect(from, func() { w.phase = command.PhaseRehearsing })
 	}
@@ -253,7 +260,7 @@ func (w *model) form(from *machine) error {
 			err = w.effect(from, func() { w.members++ })
 		}
 		if n != from && err == nil {
-			err = w.effect(n, func() { n.member, n.daemon = true, true })
+			err = w.effect(n, func() { n.member = true })
 		}
 	}
 	return err
@@ -313,7 +320,7 @@ func (w *model) drive(goal Goal, from *machine) error {
 func (w *model) heal() {
 	for _, n := range w.nodes {
 		if !n.here() {
-			n.off, n.cut, n.armed, n.daemon = false, false, false, n.member
+			n.off, n.cut, n.armed, n.daemon = false, false, false, n.enabled
 			n.pacemaker, n.corosync, n.live = !n.masked, !n.masked, n.disk
 		}
 	}
@@ -330,7 +337,7 @@ func (w *model) reach(goal Goal) {
 		w.fatalf("goal %d: %v", goal, err)
 	}
 	for _, n := range w.nodes {
-		ok := n.pacemaker && !n.masked && !n.tools && !n.live.maintenance && n.member == (goal == Rehearse)
+		ok := n.pacemaker && !n.masked && !n.tools && !n.live.maintenance && n.member == (goal == Rehearse) && n.enabled == n.member
 		if goal == Run {
 			ok = n.masked && !n.pacemaker && !n.corosync && n.tools && n.armed == w.sbd && n.phase == command.PhaseManaging
 		}
@@ -447,6 +454,24 @@ func TestMachine_OneOfTwoThaws(t *testing.T) {
 		if early, late := m.Next(time.Second, v).Kind, m.Next(2*thawPatience, v).Kind; early != Wait || late != want {
 			t.Errorf("%s: the steps are %s and %s, want %s and %s", phase, early, late, Wait, want)
 		}
+	}
+}
+
+// A coordinator that is cut off still puts its own Pacemaker into maintenance, with a version that the others do not have.
+func TestMachine_MaintenanceOfALostNode(t *testing.T) {
+	t.Parallel()
+	w := newModel(t, delay{}, false)
+	w.reach(Rehearse)
+	lost, other := w.nodes[0], w.nodes[1]
+	w.phase, lost.cut = command.PhaseFreezing, true
+	lost.live = config{epoch: lost.live.epoch + 1, maintenance: true, configured: true}
+	lost.disk = lost.live
+	if err := w.drive(Settle, other); err != nil {
+		w.fatalf("%v", err)
+	}
+	w.heal()
+	if w.view(other).Pacemaker.Maintenance {
+		w.fatalf("the lost node has brought its maintenance back")
 	}
 }
 
