@@ -161,20 +161,20 @@ func findUnsupported(doc *cib.Document) (found []unsupported) {
 func RemoteNodes(doc *cib.Document) []cib.Problem { return added(nil, doc, findRemoteNodes) }
 
 func findRemoteNodes(doc *cib.Document) (found []unsupported) {
-	const join = `, install Quorate on it in place of pacemaker-remote, let it join with "crm cluster join --remote", and `
+	const join = `; after the move install Quorate on it in place of pacemaker-remote, let it join with "crm cluster join --remote", and `
 	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
 		guest, _ := cib.Value(r.Meta, guestAttribute)
 		switch {
 		case r.Kind == cib.Bundle && len(r.Members) > 0:
-			found = append(found, about(r, "bundle "+r.ID, "stop and remove it before the move, and add it unchanged afterwards: its image needs no change",
+			found = append(found, about(r, "bundle "+r.ID, "stop and delete it, which stops its service; after the move add it unchanged, with the same image",
 				"a bundle with a primitive"))
 		case r.Kind != cib.Primitive:
 		case isConnection(r):
-			found = append(found, about(r, "remote "+r.ID, "move its resources away and remove the connection; after the move"+join+"add the connection unchanged",
-				"a remote node"))
+			found = append(found, about(r, "remote "+r.ID, "put it in standby, which moves or stops its resources, and delete the connection"+
+				join+"add the connection unchanged", "a remote node"))
 		case guest != "":
-			found = append(found, about(r, "guest "+guest, "move its resources away and take remote-node out; after the move"+join+"put remote-node back",
-				"a guest node"))
+			found = append(found, about(r, "guest "+guest, "put "+guest+" in standby, which moves or stops its resources, and delete remote-node from "+r.ID+
+				join+"set remote-node again", "a guest node"))
 		}
 	})
 	return found

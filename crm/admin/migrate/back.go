@@ -80,6 +80,9 @@ func (m *mover) inspectBack(ctx context.Context) error {
 		return err
 	}
 	f = append(f, inspectBack(m.world.state, m.members, m.world.Nodes)...)
+	if err := f.outsideBack(command.PolicyDocument(m.world.state, m.self), time.Now()); err != nil {
+		return err
+	}
 	if _, err := simulate(ctx, plainXML(doc)); err != nil {
 		f.add(Blocks, "the configuration", `"crm export xml --for" and Pacemaker's crm_verify say more`, "Pacemaker does not take it: %v", err)
 	}

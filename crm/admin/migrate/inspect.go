@@ -63,7 +63,6 @@ func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) 
 		f.problem(Translated, p)
 	}
 	f.dropped(original, doc)
-	f.remotes(doc)
 	f = append(f, toFenceDisk(&doc.Config, "")...)
 	for _, c := range handlerConstraints(doc) {
 		f.add(Blocks, "constraint "+c.ID, "wait until DRBD is in sync, which removes it", "DRBD's handler keeps a node with old data from being promoted")
@@ -73,10 +72,6 @@ func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) 
 	}
 	for _, p := range verify.Unsupported(nil, doc) {
 		p.Hint = stayRemedy + ", or remove the resource first"
-		f.problem(Blocks, p)
-	}
-	for _, p := range verify.RemoteNodes(doc) {
-		p.Text += " cannot be taken over while it runs"
 		f.problem(Blocks, p)
 	}
 	if p := cib.CheckSize(doc); p != nil {
@@ -94,7 +89,8 @@ func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) 
 	f.properties(doc, len(conf.Nodes))
 	f.resources(c)
 	f.state(c)
-	f.tickets(doc)
+	f.remotes(doc, c)
+	f.booth(doc, c)
 	for _, a := range doc.Config.Alerts {
 		f.add(Differs, "alert "+a.ID, "let that user write the files that the agent writes", "%s runs as the user quorate, not as hacluster", a.Path)
 	}
@@ -116,17 +112,6 @@ func (f *Findings) dropped(original, doc *cib.Document) {
 	cib.EachResource(&original.Config, func(r, _ *cib.Resource) {
 		if !kept[r.ID] {
 			f.add(Blocks, r.Kind.String()+" "+r.ID, "replace it first", "Quorate cannot run it, and would leave it out")
-		}
-	})
-}
-
-// remotes finds the nodes that run pacemaker-remoted, which keeps their resources and cannot be handed over.
-func (f *Findings) remotes(doc *cib.Document) {
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		_, guest := cib.Value(r.Meta, "remote-node")
-		if guest || cib.IsConnectionAgent(r.Class, r.Provider, r.Type) || r.Kind == cib.Bundle && len(r.Members) > 0 {
-			f.add(Blocks, r.Kind.String()+" "+r.ID, stayRemedy+", or remove the resource first",
-				"remote nodes, guests and bundles with a primitive cannot be handed over")
 		}
 	})
 }
@@ -229,8 +214,6 @@ func (f *Findings) resources(c *model.Cluster) {
 			f.add(Blocks, where, "fence with a power switch, or "+stayRemedy, "the state of unfencing cannot be handed over, so services would be restarted")
 		case slices.Contains([]string{"lvmlockd", "clvm", "o2cb"}, r.Type):
 			f.add(Blocks, where, stayRemedy, "%s needs DLM, which works with corosync only", r.Type)
-		case r.Type == "booth-site":
-			f.add(Blocks, where, stayRemedy, "booth cannot be handed over")
 		}
 	}
 }
@@ -238,7 +221,7 @@ func (f *Findings) resources(c *model.Cluster) {
 // state finds what is not at rest.
 func (f *Findings) state(c *model.Cluster) {
 	for _, n := range c.Nodes {
-		if !n.Online || n.Unclean || n.Pending || n.Shutdown {
+		if !n.IsRemoteKind() && (!n.Online || n.Unclean || n.Pending || n.Shutdown) {
 			f.add(Blocks, "node "+n.Name, "start it, or remove it from the cluster", "it is not online")
 		}
 	}
@@ -251,14 +234,6 @@ func (f *Findings) state(c *model.Cluster) {
 			f.add(Blocks, where, "repair it, then crm_resource --cleanup", "it has failed and was not recovered")
 		case r.PendingTask != "" && r.PendingTask != "monitor":
 			f.add(Blocks, where, "wait for its end", "%s is under way", r.PendingTask)
-		}
-	}
-}
-
-func (f *Findings) tickets(doc *cib.Document) {
-	for i := range doc.Status.Tickets {
-		if t := &doc.Status.Tickets[i]; t.Get("owner") != "" || t.Get(cib.TicketExpires) != "" {
-			f.add(Blocks, "ticket "+t.ID, stayRemedy, "booth manages it, and cannot be handed over")
 		}
 	}
 }

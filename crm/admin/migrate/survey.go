@@ -141,7 +141,7 @@ var pacemakerGroups = []string{"pacemakerd", "crmd", "cib", "attrd", "stonith-ng
 
 // clients finds other programs that need corosync or Pacemaker.
 func (s *surveyor) clients(ctx context.Context, sbd bool) {
-	remedies := map[string]string{"dlm_controld": stayRemedy, "boothd": stayRemedy}
+	remedies := map[string]string{"dlm_controld": stayRemedy, "boothd": boothRemedy}
 	if !sbd {
 		remedies["sbd"] = "let it run as " + sbdUnit
 	}
