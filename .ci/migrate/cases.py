@@ -1,16 +1,19 @@
-"""The cases of the lab. Each begins and ends with Pacemaker in charge."""
+"""The cases of the lab. One that is named after "back" begins with Quorate in charge, and any other with Pacemaker."""
 import json
 import re
 
 import judge
-from cluster import Cluster, expect
+from cluster import GOALS, Cluster, expect
 from machines import CRM, IDS, until
 
-GOALS = {"run": "Quorate", "back": "Pacemaker"}
 HOLD = """#!/bin/bash
 [ "$1" != mask ] || { touch /run/masking; until [ -e /run/placed ]; do sleep 0.1; done; }
 exec -a systemctl /usr/bin/systemctl.real "$@"
 """
+BUNDLE = """<bundle id="box"><podman image="localhost/box:1"/><network ip-range-start="10.77.0.110" host-netmask="24" host-interface="eth0">
+<port-mapping id="box-port" port="80"/></network></bundle>"""
+GUEST = """<primitive id="vm" class="ocf" provider="traced" type="Lazy"><meta_attributes id="vm-meta">
+<nvpair id="vm-role" name="target-role" value="Stopped"/><nvpair id="vm-node" name="remote-node" value="far"/></meta_attributes></primitive>"""
 
 
 def round_trip(c: Cluster) -> None:
@@ -135,6 +138,44 @@ def handler(c: Cluster) -> None:
     c.judge(since)
 
 
+def outside(c: Cluster) -> None:
+    """A guest and booth are refused in both directions until the remedies are followed. A bundle without a primitive
+    goes along. No pacemaker-remoted, boothd or podman runs here."""
+    n1 = c.n["n1"]
+    n1.sh("cibadmin --create --scope resources --xml-pipe", stdin=BUNDLE)
+    c.resources.append("box-podman-0")
+    c.settle()
+    since = len(c.events())
+    n1.sh("cibadmin --create --scope resources --xml-pipe", stdin=GUEST)
+    n1.sh("crm_ticket --ticket siteB --set-attr owner --attr-value 1")
+    c.settle()
+    for cause in ("primitive vm: a guest node cannot", "ticket siteB: booth manages it"):
+        c.refused("n1", "run", cause)
+    n1.sh("crm_resource --resource vm --meta --delete-parameter remote-node; crm_ticket --ticket siteB --cleanup")
+    n1.sh("""cibadmin --create --scope nodes --xml-text '<node id="far" uname="far" type="remote"/>'""")  # as its standby leaves it
+    c.refused("n1", "run", "crm_node --force --remove far")
+    n1.sh("test ! -e /var/lib/quorate/node; crm_node --force --remove far")
+    c.settle()
+    expect("bundle box: its containers" in c.must("n1", "inspect"), "inspect says nothing of the bundle")
+    c.must("n1", "run", measure=True)
+    c.managed_by("Quorate")
+    expect("Quorate" in {e.who for e in c.events()[since:] if e.resource == "box-podman-0"}, "Quorate does not know the container")
+
+    n1.sh("crm_resource --resource vm --meta --set-parameter remote-node --parameter-value far")
+    n1.sh("crm_ticket --ticket siteB --set-attr owner --attr-value 1")
+    for cause in ("primitive vm: a guest node cannot", "ticket siteB: booth manages it"):
+        c.refused("n1", "back", cause)
+    n1.sh(f"! systemctl is-active pacemaker; {CRM} configure delete vm; crm_ticket --ticket siteB --cleanup")
+    c.settle()
+    c.must("n1", "back", measure=True)
+    c.managed_by("Pacemaker")
+    c.settle()
+    c.judge(since)
+    c.resources.remove("box-podman-0")
+    n1.sh("crm_resource --resource box --resource-type bundle --delete")
+    c.settle()
+
+
 def times(c: Cluster) -> None:
     """Round trips without a fault, for the time in which nobody manages."""
     since = len(c.events())
@@ -149,7 +190,7 @@ def unarmed(c: Cluster) -> None:
     since, n3 = len(c.events()), c.n["n3"]
     settings = n3.sh("cat /etc/quorate/quorated.toml")
     n3.sh("sed -i -e '/^reset/d' -e 's|\"software\"|\"/dev/missing\"|' /etc/quorate/quorated.toml")
-    c.refused("n1", "run", "no watchdog was armed on n3")
+    c.refused("n1", "run --limit 1m", "no watchdog was armed on n3")
     expect(c.manager() == "Pacemaker", "Pacemaker does not manage again")
     c.must("n1", "back")
     n3.sh("cat >/etc/quorate/quorated.toml", stdin=settings)
@@ -162,12 +203,9 @@ def fault(c: Cluster, goal: str, step: str, kind: str, turn: bool) -> None:
     """A fault comes at a step, and a manager has to be in charge by itself. Then the administrator goes on, or with turn goes
     the other way. n1 is never lost."""
     c.fail_at_home()
-    if goal == "back":
-        c.must("n1", "run", measure=True)
-        c.settle()
     since, awaited = len(c.events()), step.split("+")
-    victim = {"power": c.lab.names[-1], "cut": c.lab.names[-1], "own-power": "n2"}.get(kind)
-    coordinator = "n1" if victim == "n2" and kind != "own-power" else "n2"
+    victim = {"power": c.lab.names[-1], "cut": c.lab.names[-1], "own-power": "n2", "own-cut": "n2"}.get(kind)
+    coordinator = "n1" if victim == "n2" and not kind.startswith("own-") else "n2"
 
     def on_step(line: str) -> None:
         if not awaited or awaited[0] not in line:
@@ -175,7 +213,7 @@ def fault(c: Cluster, goal: str, step: str, kind: str, turn: bool) -> None:
         awaited.pop(0)
         if awaited:
             return
-        if victim and kind == "cut":
+        if victim and kind.endswith("cut"):
             c.n[victim].cut()
         elif victim:
             with c.lab.power:
@@ -194,7 +232,5 @@ def fault(c: Cluster, goal: str, step: str, kind: str, turn: bool) -> None:
     then = next(g for g in GOALS if (g != goal) == turn)
     c.must("n1", then)
     c.managed_by(GOALS[then])
-    if then == "run":
-        c.must("n1", "back", measure=True)
     c.settle()
     c.judge(since, victim)

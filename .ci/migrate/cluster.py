@@ -10,6 +10,8 @@ from collections.abc import Callable
 import judge
 from machines import CRM, HERE, IDS, TOP, WATCHDOG_SECONDS, Failure, Lab, run, until
 
+GOALS = {"run": "Quorate", "back": "Pacemaker"}
+
 
 def expect(condition: object, text: str) -> None:
     if not condition:
@@ -21,6 +23,9 @@ class Cluster:
         """Boots Pacemaker with cluster.crm, or for PostgreSQL with its fencing and options alone."""
         self.lab, self.n = lab, lab.machines
         self.gaps: dict[str, list[float]] = {"run": [], "back": []}
+        self.reached = "back"  # the last goal
+        self.trace: list[judge.Event] = []
+        self.read = 0  # bytes of the trace
         text = (HERE / "cluster.crm").read_text()
         if lab.setup.postgresql:
             text = "".join(re.findall(r"^(?:primitive power|rsc_defaults|op_defaults|property) .*\n", text, re.M))
@@ -53,7 +58,13 @@ class Cluster:
         return run(TOP / "bin/crm", "export", "xml", "--for", "2.1", env=env)
 
     def events(self) -> list[judge.Event]:
-        return judge.parse((self.lab.shared / "trace").read_text())
+        with open(self.lab.shared / "trace", "rb") as trace:
+            trace.seek(self.read)
+            new = trace.read()
+        new = new[:new.rfind(b"\n") + 1]
+        self.read += len(new)
+        self.trace += judge.parse(new.decode())
+        return self.trace[:]
 
     def manager(self, node: str = "n1") -> str:
         return json.loads(self.n[node].sh(f"{CRM} migrate status --output json"))["manager"]
@@ -103,7 +114,8 @@ class Cluster:
     def migrate(self, node: str, command: str, on_step: Callable[[str], None] = lambda _: None) -> tuple[int, str]:
         """Runs crm migrate, and returns its exit code and output."""
         self.lab.note(f"lab {node} command {command.split()[0]}")
-        script = f"echo $$ >/run/migrate.pid; exec {CRM} migrate {command}"
+        limit = " --limit 3m" * (command in GOALS)  # on a busy host the usual one calls handovers off
+        script = f"echo $$ >/run/migrate.pid; exec {CRM} migrate {command}{limit}"
         output = ""
         with subprocess.Popen(self.n[node].argv(script), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as p:
             assert p.stdout
@@ -117,11 +129,21 @@ class Cluster:
     def must(self, node: str, command: str, measure: bool = False) -> str:
         code, output = self.migrate(node, command)
         expect(code == 0, f"crm migrate {command} on {node}:\n{output}")
+        if command in GOALS:
+            self.reached = command
         if measure:
             gap = re.search(r"unprotected for ([\d.]+) s", output)
             expect(gap, f"it does not say how long the cluster was unprotected:\n{output}")
             self.gaps[command].append(float(gap[1] if gap else 0))
         return output
+
+    def reach(self, goal: str) -> None:
+        """Moves without a fault, unless the last case has ended there."""
+        if goal != self.reached:
+            since = len(self.events())
+            self.must("n1", goal, measure=True)
+            self.settle()
+            self.judge(since)
 
     def refused(self, node: str, command: str, cause: str) -> None:
         code, output = self.migrate(node, command)

@@ -65,7 +65,7 @@ def run(*argv: str | Path, stdin: str = "", timeout: float = 240, env: dict[str,
     return r.stdout
 
 
-def until(what: str, done: Callable[[], object], limit: float = 180, every: float = 0.3) -> None:
+def until(what: str, done: Callable[[], object], limit: float = 180, every: float = 0.5) -> None:
     end, last = time.monotonic() + limit, ""
     while time.monotonic() < end:
         try:
@@ -135,7 +135,6 @@ class Machine:
         file.chmod(mode)
 
     def install(self, key: Path) -> None:
-        run("cp", "-a", f"{self.lab.folder}/installed/.", self.disk)
         self.write("/etc/hostname", self.name + "\n")
         self.write("/etc/machine-id", os.urandom(16).hex() + "\n")
         self.write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"10.77.0.{n[1]} {n}\n" for n in IDS))
@@ -151,6 +150,13 @@ class Machine:
                    'ExecStopPost=/bin/sh -c "echo systemd %H stop unit >>/lab/trace"\n')
         for unit in MASKED:
             (self.disk / "etc/systemd/system" / unit).symlink_to("/dev/null")
+        # These stand in for the agent that a bundle runs.
+        self.write("/usr/lib/ocf/resource.d/heartbeat/podman", (HERE / "agents/traced").read_text(), 0o755)
+        self.write("/usr/lib/ocf/resource.d/lab/podman", (HERE / "agents/Lazy").read_text(), 0o755)
+        generators = self.disk / "etc/systemd/system-generators"  # each reload of systemd would run them all
+        generators.mkdir()
+        for generator in (self.lab.root / "usr/lib/systemd/system-generators").iterdir():
+            (generators / generator.name).symlink_to("/dev/null")
         self.write("/usr/sbin/note-alert", '#!/bin/sh\necho "$(id -un) $CRM_alert_kind" >>"$CRM_alert_recipient"\n', 0o755)
         self.write("/usr/sbin/fence_lab", (HERE / "agents/fence_lab").read_text(), 0o755)
         self.write("/usr/lib/ocf/resource.d/lab/Lazy", (HERE / "agents/Lazy").read_text(), 0o755)
@@ -208,8 +214,9 @@ class Machine:
     def argv(self, script: str) -> list[str]:
         if not self.process:
             raise Failure(f"{self.name} is off")
+        # Like a login it has a session of its own. Linux divides the processor by sessions.
         return ["nsenter", "-t", str(self.pid), "-m", "-u", "-i", "-n", "-p", "env", "-i", "HOME=/root", "PATH=/usr/sbin:/usr/bin",
-                "sh", "-ec", script]
+                "setsid", "sh", "-ec", script]
 
     def sh(self, script: str, stdin: str = "", timeout: float = 240) -> str:
         return run(*self.argv(script), stdin=stdin, timeout=timeout)
@@ -253,6 +260,10 @@ class Lab:
         run("losetup", "--detach", device)
         (self.folder / "slots").symlink_to(device)
         run(TOP / "bin/fence_disk", "create", device, f"{WATCHDOG_SECONDS}s")
+
+    def processor_time(self) -> float:
+        """The seconds that all machines have used so far, without the commands that the lab has given them."""
+        return int((self.groups / "cpu.stat").read_text().split()[1]) / 1e6
 
     def reboot(self, name: str) -> None:
         (self.shared / f"fence-{name}").touch()

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 import cases
 import judge
-from cluster import Cluster, expect
+from cluster import GOALS, Cluster, expect
 from machines import until
 
 ADDRESS, DATA = "10.77.0.101", "/var/lib/postgresql/paf"
@@ -54,8 +54,6 @@ pg_ctl -D . -l first.log -w start; pg_ctl -D . -w stop""")
 @contextlib.contextmanager
 def writing(c: Cluster) -> Iterator[list[str]]:
     """A client writes meanwhile. None of its writes may fail, and all nodes must have the rows afterwards, which it yields."""
-    if "pg" not in c.resources:
-        set_up(c)
     n1 = c.n["n1"]
     rows: list[str] = []
     n1.sh(f"{PSQL} -c 'truncate t'; rm -f /run/enough /run/client-ended; cat >/run/client; systemd-run --quiet sh /run/client", stdin=CLIENT)
@@ -80,7 +78,7 @@ def failover(c: Cluster) -> None:
         since = len(c.events())
         for goal in ("run", "back", "run"):
             c.must("n2", goal, measure=True)
-            c.managed_by(cases.GOALS[goal])
+            c.managed_by(GOALS[goal])
         c.judge(since)
     victim = min(judge.Places(c.events()).promoted["pg"])
     with c.lab.power:

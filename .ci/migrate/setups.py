@@ -34,7 +34,9 @@ def one_fault(steps: list[tuple[str, str]], kinds: list[str], case: Callable[...
 
 SETUPS: dict[str, tuple[Setup, dict[str, Case]]] = {
     "three": (Setup(), {"round-trip": cases.round_trip, "history": cases.history, "refusals": cases.refusals, "handler": cases.handler,
-                        "times": cases.times, **each_fault(STEPS, ["kill", "power", "cut", "own-power", "interrupt"])}),
+                        "outside": cases.outside, "times": cases.times,
+                        **each_fault(STEPS, ["kill", "power", "cut", "own-power", "interrupt"]),
+                        **each_fault(HANDOVER[::2], ["own-cut"])}),
     "two": (Setup(nodes=2), {"round-trip": cases.round_trip, **one_fault(HANDOVER, ["power", "own-power", "cut"])}),
     "postgresql": (Setup(postgresql=True),
                    {**one_fault(STEPS, ["kill", "power", "cut"], postgresql.fault), "failover": postgresql.failover}),
