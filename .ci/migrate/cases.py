@@ -24,6 +24,8 @@ def round_trip(c: Cluster) -> None:
     expect(any("cibsecret" in f["text"] for f in report["findings"]), f"inspect says nothing of cibsecret: {report}")
     c.must("n2", "run --rehearse")
     expect(c.manager() == "Pacemaker", "Pacemaker does not manage during the rehearsal")
+    for order in ("node standby n2", "configure primitive lost ocf:traced:Lazy", "resource stop geo", "--force node fence n1"):
+        expect("has only a copy" in n1.sh(f"! {CRM} {order} 2>&1"), f"the rehearsal does not refuse crm {order}")
     c.judge(since)
 
     # The rehearsal goes stale: Pacemaker moves a service, and gets another configuration.
@@ -62,7 +64,7 @@ def round_trip(c: Cluster) -> None:
     c.settle()
     c.judge(since)
     cib = n2.sh("cibadmin --query")
-    for part in ('id="added"', 'value="lrm://"', 'granted="true"', "fail-count-flaky"):
+    for part in ('id="added"', 'value="lrm://"', 'granted="true"', "fail-count-flaky", "dc-version", "cluster-infrastructure"):
         expect(part in cib, f"the CIB has no {part}")
     expect("maintenance-mode" not in cib and "by-cibsecret" not in cib, "the CIB has what does not belong there")
     expect(n2.sh("crm_attribute --node n2 --name rack --query --quiet").strip() == "12", "n2 has lost its attribute")

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/migrate/steps"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -80,6 +81,9 @@ func (m *mover) inspectBack(ctx context.Context) error {
 		return err
 	}
 	f = append(f, inspectBack(m.world.state, m.members, m.world.Nodes)...)
+	if err := atRest(m.world.state, m.self, time.Now()); err != nil {
+		f.add(Blocks, "the cluster", `wait until it is done (crm wait); "crm status" shows what has failed`, "%v", err)
+	}
 	if err := f.outsideBack(command.PolicyDocument(m.world.state, m.self), time.Now()); err != nil {
 		return err
 	}
@@ -93,6 +97,18 @@ func (m *mover) inspectBack(ctx context.Context) error {
 		m.Note(x)
 	}
 	return nil
+}
+
+// atRest says what Quorate has still to do to a service or a node; nil = nothing.
+func atRest(st *command.State, leader string, now time.Time) error {
+	if at := slices.IndexFunc(st.Pending, func(p command.Pending) bool { return p.Task != "monitor" }); at >= 0 {
+		return fmt.Errorf("%s is under way on %s", st.Pending[at].Key, st.Pending[at].Node)
+	}
+	wants, _, err := decide(policy.Input{Document: command.PolicyDocument(st, leader), Now: now, Quorate: true})
+	if texts := harmful(wants); len(texts) > 0 {
+		return fmt.Errorf("it is still to %s", some(texts))
+	}
+	return err
 }
 
 func (m *mover) prepare(ctx context.Context, nodes []string) error {
@@ -123,7 +139,7 @@ func (m *mover) loadBack(ctx context.Context) error {
 			return err
 		}
 	}
-	configuration := cibxml.WriteConfiguration(&withMaintenance(doc, true).Config, cibxml.Options{Plain: true})
+	configuration := cibxml.WriteConfiguration(&withOwnProperties(withMaintenance(doc, true), theirs).Config, cibxml.Options{Plain: true})
 	_, err = run(ctx, changeTime, configuration, tool("cibadmin"), "--replace", "--scope=configuration", "--xml-pipe")
 	return err
 }

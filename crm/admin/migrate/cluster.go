@@ -37,13 +37,15 @@ type Cluster struct {
 }
 
 // Connect reaches the nodes of the cluster that this machine belongs to. With lock it keeps other moves away until Close.
-// It waits for as long as the locks of a coordinator last that was lost, and a guard then needs.
-func Connect(ctx context.Context, lock bool) (*Cluster, error) {
+// It waits for as long as the locks of a coordinator last that was lost, and a guard then needs, and tells busy once if it does.
+func Connect(ctx context.Context, lock bool, busy func()) (*Cluster, error) {
+	busy = sync.OnceFunc(busy)
 	for end := time.Now().Add(coordinatorSilence + 30*time.Second); ; time.Sleep(time.Second/2 + rand.N(time.Second)) {
 		c, err := connect(ctx, lock)
 		if !errors.Is(err, errBusy) || ctx.Err() != nil || time.Now().After(end) {
 			return c, err
 		}
+		busy()
 	}
 }
 

@@ -88,6 +88,9 @@ func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) 
 	}
 	f.properties(doc, len(conf.Nodes))
 	f.resources(c)
+	if len(conf.Nodes) == 2 {
+		f.fencingRace(doc, c)
+	}
 	f.state(c)
 	f.remotes(doc, c)
 	f.booth(doc, c)
@@ -215,6 +218,25 @@ func (f *Findings) resources(c *model.Cluster) {
 		case slices.Contains([]string{"lvmlockd", "clvm", "o2cb"}, r.Type):
 			f.add(Blocks, where, stayRemedy, "%s needs DLM, which works with corosync only", r.Type)
 		}
+	}
+}
+
+// fencingRace warns of a device by which two nodes could switch each other off.
+func (f *Findings) fencingRace(doc *cib.Document, c *model.Cluster) {
+	positive := func(text string) bool { return strings.ContainsAny(text, "123456789") }
+	if !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) || positive(cib.EffectiveProperty(doc, "priority-fencing-delay")) {
+		return
+	}
+	delayed := false
+	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+		for _, name := range []string{"pcmk_delay_base", "pcmk_delay_max", "delay"} {
+			value, _ := cib.Value(r.Params, name)
+			delayed = delayed || r.Class == agents.ClassFence && positive(value)
+		}
+	})
+	if !delayed && slices.ContainsFunc(c.All, func(r *model.Resource) bool { return r.FenceDevice && !command.ByDisk(r.Type) }) {
+		f.add(Differs, "fencing", "for such a device name the winner, as in pcmk_delay_base=NODE:30s",
+			"when two nodes are cut apart, the leader has a head start of 8 s at first: a slower device can switch both off")
 	}
 }
 

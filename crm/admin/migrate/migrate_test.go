@@ -6,6 +6,7 @@ import (
 	"compress/gzip"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -160,6 +161,32 @@ func TestJudge(t *testing.T) {
 		if want == "" {
 			st.Claims = []*command.Claim{{Resource: "db", Node: "beta", State: command.ClaimUnprobed}}
 			wantError(t, "judge()", judge(st, theirs, "alpha", testTime), "beta cannot probe db")
+		}
+	}
+}
+
+func TestAtRest(t *testing.T) {
+	t.Parallel()
+	for want, replacements := range map[string][]string{
+		"":                  nil,
+		"stop db on alpha":  {`rc-code="0"`, `rc-code="1"`},
+		"start db on alpha": {`operation="start"`, `operation="stop"`},
+	} {
+		_, own := parse(t, replacements...)
+		st := &command.State{Document: own, Members: []command.Member{{Name: "beta", NodeID: 5, Online: true}, {Name: "alpha", NodeID: 7, Online: true}}}
+		wantError(t, "atRest()", atRest(st, "alpha", testTime), want)
+		st.Pending = []command.Pending{{Key: "db_start_0", Task: "start", Node: "beta"}}
+		wantError(t, "atRest()", atRest(st, "alpha", testTime), "db_start_0 is under way on beta")
+	}
+}
+
+func TestInspectFiles_FencingRace(t *testing.T) {
+	t.Parallel()
+	for parameter, want := range map[string]bool{`"ip" value="a"`: true, `"pcmk_delay_base" value="0s"`: true, `"pcmk_delay_max" value="20"`: false} {
+		conf, doc := parse(t, `value="false"`, `value="true"`, "</resources>", `<primitive id="r" class="stonith" type="fence_ipmilan">
+<instance_attributes id="ra"><nvpair id="rv" name=`+parameter+`/></instance_attributes></primitive></resources>`)
+		if got := strings.Contains(fmt.Sprint(inspectFiles(conf, doc, testTime)), "switch both off"); got != want {
+			t.Errorf("%s: a warning = %v, want %v", parameter, got, want)
 		}
 	}
 }

@@ -194,6 +194,7 @@ const proposalTime = 10 * time.Second
 func propose(ctx context.Context, e *command.Entry) error {
 	ctx, cancel := context.WithTimeout(ctx, proposalTime)
 	defer cancel()
+	e.Actor = steps.Actor
 	_, err := quorate().Propose(ctx, e)
 	return err
 }
@@ -206,6 +207,13 @@ func (m *mover) enter(ctx context.Context, s steps.Step) error {
 	step := command.TakeoverStep{After: m.record.Index, Phase: s.Phase, Probe: s.Probe}
 	if m.record.Phase == command.PhaseFreezing && s.Phase == command.PhaseDetaching {
 		step.Revision = m.passed
+	}
+	if m.record.Phase == command.PhaseManaging {
+		// A failure that came since the inspection is recovered first, and not after a handover that it would call off.
+		if err := atRest(m.world.state, m.self, time.Now()); err != nil {
+			return err
+		}
+		step.Revision = m.world.state.StatusRevision
 	}
 	return proposeStep(ctx, step)
 }
@@ -315,7 +323,8 @@ func configure(ctx context.Context, changes []cib.Change) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	_, err := quorate().Propose(ctx, &command.Entry{Kind: command.KindConfig, Config: &command.Config{Changes: changes, Force: true, Message: "crm migrate"}})
+	_, err := quorate().Propose(ctx, &command.Entry{Kind: command.KindConfig, Actor: steps.Actor,
+		Config: &command.Config{Changes: changes, Force: true, Message: steps.Actor}})
 	return err
 }
 

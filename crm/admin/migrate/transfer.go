@@ -149,6 +149,17 @@ func withMaintenance(doc *cib.Document, on bool) *cib.Document {
 	return doc
 }
 
+// withOwnProperties gives a document the properties that Pacemaker has set in its own. Pacemaker 2.1 does not set them
+// again when its configuration is replaced. It changes the document.
+func withOwnProperties(doc, theirs *cib.Document) *cib.Document {
+	for _, name := range []string{"dc-version", "cluster-infrastructure", "have-watchdog"} {
+		if value, has := cib.Value(theirs.Config.Properties, name); has {
+			cib.SetValue(&doc.Config, &doc.Config.Properties, cib.BootstrapSet, name, value)
+		}
+	}
+	return doc
+}
+
 // skeleton is the CIB with which Pacemaker starts beside Quorate. It has no resources, because their probes must wait
 // for the attributes. All nodes start together, so none waits long for a DC that might be there already.
 func skeleton(exported *cib.Document, newest version) *cib.Document {

@@ -624,6 +624,9 @@ func (s *Server) submit(ctx context.Context, id acl.Identity, e *command.Entry) 
 		err = fitsUpgrade(st, e)
 	}
 	if err == nil {
+		err = checkHeld(st, id, e)
+	}
+	if err == nil {
 		err = checkStatusSize(st, e)
 	}
 	if err == nil && e.Config != nil {

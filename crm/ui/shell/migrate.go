@@ -39,7 +39,7 @@ func (s *Shell) migrating(c *call, lock bool) (*migrate.Cluster, error) {
 	if s.opts.host != "" || cmp.Or(s.opts.socket, client.Socket(s.cfg.Getenv)) != usual {
 		return nil, failf("not-movable", "a move works on this machine with its own folders: leave out --host, --socket and QUORATE_ROOT")
 	}
-	return migrate.Connect(c.ctx, lock)
+	return migrate.Connect(c.ctx, lock, func() { s.warn("another crm migrate is at work: waiting for its end") })
 }
 
 func (s *Shell) cmdMigrateInspect(c *call) error {
@@ -52,10 +52,12 @@ func (s *Shell) cmdMigrateInspect(c *call) error {
 		History  *migrate.History `json:"history,omitempty"`
 	}
 	var err error
+	printed := false
 	if len(args) == 1 {
 		result.Findings, result.History, err = migrate.InspectReport(c.ctx, args[0], has["--history"])
 	} else {
 		result.Findings, result.History, err = s.inspectLive(c, has["--history"])
+		printed = !c.json
 	}
 	if err != nil {
 		return err
@@ -63,7 +65,9 @@ func (s *Shell) cmdMigrateInspect(c *call) error {
 	if c.json {
 		err = s.printJSON(result)
 	} else {
-		s.printFindings(result.Findings)
+		if !printed {
+			s.printFindings(result.Findings)
+		}
 		s.printHistory(result.History)
 	}
 	if blocks := result.Findings.Of(migrate.Blocks); err == nil && len(blocks) > 0 {
@@ -72,6 +76,7 @@ func (s *Shell) cmdMigrateInspect(c *call) error {
 	return err
 }
 
+// inspectLive prints the findings as text before it compares the history, which can take minutes.
 func (s *Shell) inspectLive(c *call, history bool) (migrate.Findings, *migrate.History, error) {
 	cluster, err := s.migrating(c, false)
 	if err != nil {
@@ -79,8 +84,14 @@ func (s *Shell) inspectLive(c *call, history bool) (migrate.Findings, *migrate.H
 	}
 	defer cluster.Close()
 	findings, err := cluster.Inspect(c.ctx)
+	if err == nil && !c.json {
+		s.printFindings(findings)
+	}
 	if err != nil || !history {
 		return findings, nil, err
+	}
+	if !c.json {
+		s.printf("Comparing the saved decisions of all nodes.\n")
 	}
 	return findings, cluster.History(c.ctx), nil
 }

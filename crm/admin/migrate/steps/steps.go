@@ -14,6 +14,7 @@
 package steps
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,6 +23,9 @@ import (
 
 	"github.com/quorate/quorate/crm/store/command"
 )
+
+// Actor marks the entries that a move proposes. A held cluster refuses most of those that others propose.
+const Actor = "crm migrate"
 
 // Goal is what the administrator has asked for.
 type Goal int
@@ -409,7 +413,7 @@ func (m *Machine) managing(v *View) Step {
 		if s, due := m.clear(v); due {
 			return s
 		}
-		return m.enter(command.PhaseHolding)
+		return m.hold(v, "")
 	}
 	if !m.done[Prepare] {
 		// A Pacemaker that was left running may have an old configuration, which must not win against the new one.
@@ -418,12 +422,18 @@ func (m *Machine) managing(v *View) Step {
 		}
 		return Step{Kind: Prepare, Nodes: v.all()}
 	}
-	if why := v.unsettled(); why != "" {
-		if m.now-m.progress > Patience/2 {
-			m.fail(errors.New(why))
-			m.progress = m.now
-		}
-		return m.wait(why)
+	return m.hold(v, v.unsettled())
+}
+
+// hold ends Quorate's management, unless something is awaited. The entry is refused while Quorate has actions left.
+func (m *Machine) hold(v *View, awaited string) Step {
+	switch {
+	case m.now-m.progress > Patience/2:
+		m.fail(errors.New(cmp.Or(awaited, m.awaited, "Quorate was not held in time")))
+		m.progress = m.now
+		return m.stay(v)
+	case awaited != "":
+		return m.wait(awaited)
 	}
 	return m.enter(command.PhaseHolding)
 }

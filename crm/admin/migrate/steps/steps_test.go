@@ -46,6 +46,8 @@ type model struct {
 	sbd bool
 	// byHand says that an administrator has ended Pacemaker's maintenance.
 	byHand bool
+	// busy says that Quorate has actions left, and refuses to be held.
+	busy bool
 	// members counts the nodes that have joined Quorate.
 	members int
 	// quorateAgrees and pacemakerAgrees say that a gate was passed since the other manager last acted.
@@ -272,6 +274,10 @@ func (w *model) do(s Step, from *machine) (err error) {
 		return nil
 	case Form:
 		return w.form(from)
+	case Enter:
+		if w.busy {
+			return errFailed
+		}
 	case Inspect:
 		if !from.pacemaker || from.live.maintenance || slices.ContainsFunc(w.nodes, func(n *machine) bool { return !n.here() }) {
 			return errFailed
@@ -453,6 +459,19 @@ func TestMachine_OneOfTwoThaws(t *testing.T) {
 		m := New(Settle, time.Minute)
 		if early, late := m.Next(time.Second, v).Kind, m.Next(2*thawPatience, v).Kind; early != Wait || late != want {
 			t.Errorf("%s: the steps are %s and %s, want %s and %s", phase, early, late, Wait, want)
+		}
+	}
+}
+
+// A Quorate that never comes to rest keeps the cluster, and no Pacemaker is left beside it.
+func TestMachine_HoldIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, sbd := range []bool{false, true} {
+		w := newModel(t, delay{}, sbd)
+		w.reach(Run)
+		w.busy = true
+		if err := w.drive(Back, w.nodes[0]); err == nil || err.Error() != errFailed.Error() || w.phase != command.PhaseManaging || w.nodes[1].pacemaker {
+			w.fatalf("the way back ends with %v in the phase %s", err, w.phase)
 		}
 	}
 }
