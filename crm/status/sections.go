@@ -116,7 +116,9 @@ type Ban struct {
 func Bans(c *model.Cluster, prefix string) []Ban {
 	var list []Ban
 	for _, l := range c.Locations {
-		if l.Health || !strings.HasPrefix(l.ID, prefix) {
+		// A live cluster adds that one by itself to each bundle with a primitive.
+		implied := l.Resource.Bundle != nil && l.Resource.Bundle.Inner != nil && l.ID == l.Resource.ID+"-on-members"
+		if l.Health || implied || !strings.HasPrefix(l.ID, prefix) {
 			continue
 		}
 		for _, n := range l.Nodes {

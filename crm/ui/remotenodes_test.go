@@ -182,3 +182,12 @@ func TestRemoteNodes_PlanAndLint(t *testing.T) {
 		t.Errorf("crm lint:\n%s", said)
 	}
 }
+
+// The ban by which the cluster keeps a bundle with a primitive on members is nobody's constraint.
+func TestRemoteNodes_NoImpliedBanIsShown(t *testing.T) {
+	c := newRemoteCluster(t)
+	configured("primitive boxed ocf:test:Dummy\nbundle box podman image=box network control-port=3122 primitive boxed\nlocation not-a box -inf: a")(c)
+	if said := c.must("crm_mon -1 --neg-locations"); !strings.Contains(said, "not-a") || strings.Contains(said, "box-on-members") {
+		t.Errorf("crm_mon:\n%s", said)
+	}
+}
