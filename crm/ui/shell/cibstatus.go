@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/ops"
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -76,7 +77,7 @@ func (s *Shell) cmdPretendNode(c *call) error {
 		return err
 	}
 	if n.Type == "remote" {
-		return hint(failf("refused", "%s is a remote node, whose state is that of its connection", n.Name), "crm explain RESOURCE --if 'node %s lost'", n.Name)
+		return coded(api.CodeRefused, errors.New(n.Name+" is a remote node, whose state is that of its connection"), "crm explain RESOURCE --if 'node "+n.Name+" lost'")
 	}
 	switch c.args[1] {
 	case "online":

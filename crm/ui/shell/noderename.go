@@ -1,7 +1,10 @@
 package shell
 
 import (
+	"errors"
+
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -22,8 +25,8 @@ func (s *Shell) cmdNodeRename(c *call) error {
 		return err
 	}
 	if node.Type == "remote" {
-		return hint(failf("refused", "%s is a remote node, which has the name of its connection and cannot be renamed", node.Name),
-			"remove it (crm cluster remove %s), and let it join under the new name", node.Name)
+		return coded(api.CodeRefused, errors.New(node.Name+" is a remote node, which has the name of its connection and cannot be renamed"),
+			"remove it (crm cluster remove "+node.Name+"), and let it join under the new name")
 	}
 	r := &command.MemberRename{Name: node.Name, To: c.args[1], Force: s.opts.force}
 	if _, err := cl.Propose(c.ctx, &command.Entry{Kind: command.KindMemberRename, MemberRename: r}); err != nil {
