@@ -152,7 +152,7 @@ func (r *Relay) Do(w World, p command.Pending) {
 		c.waiting = append(c.waiting, p)
 	case p.Task == "start" || p.Task == "migrate_from":
 		r.open(&w, &p)
-	case probe && c == nil && w.Quorate && p.Index != 0 && known != nil && known.Relay == r.name && !known.Absent:
+	case probe && c == nil && w.Quorate && p.Index != 0 && r.resumes(w.State, known):
 		r.open(&w, &p) // an earlier process of this member has held it
 	case active || p.Task == "cancel":
 		answer(agents.RCOK, command.StatusDone, "")
@@ -164,6 +164,15 @@ func (r *Relay) Do(w World, p command.Pending) {
 	default: // it was decided before the connection failed or moved
 		answer(agents.RCUnknown, command.StatusCancelled, "")
 	}
+}
+
+// resumes reports whether a probe is to open a connection, as nothing else does in maintenance. A member that has stopped in order is no
+// relay any more, but its guests and containers may have gone on.
+func (r *Relay) resumes(s *command.State, known *command.RemoteNode) bool {
+	if known == nil || known.Absent {
+		return false
+	}
+	return known.Relay == r.name || known.Relay == "" && !known.Vacant() && known.Launcher != "" && s.Claim(known.Launcher, r.name).Holds()
 }
 
 // open begins a connection.

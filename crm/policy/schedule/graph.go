@@ -182,12 +182,13 @@ func (g *grapher) own(r *model.Resource) {
 	}
 }
 
-// maintenance creates the event that records a changed maintenance state of remote nodes.
+// maintenance creates the event that records a changed maintenance state of remote nodes. A live cluster keeps no such record, so there
+// the event would be part of every decision.
 func (g *grapher) maintenance() {
 	c := g.s.c
 	var changed []*model.Node
 	for _, n := range c.Nodes {
-		if n.IsRemoteKind() && n.State != nil && n.Maintenance != n.RemoteMaintenanceRecorded {
+		if n.IsRemoteKind() && n.State != nil && n.Maintenance != n.RemoteMaintenanceRecorded && !liveNode(n) {
 			changed = append(changed, n)
 		}
 	}

@@ -58,8 +58,11 @@ func liveBundle(r *model.Resource) bool {
 		return false
 	}
 	n := r.Bundle.Replicas[0].Node
-	return n != nil && (n.Vacant || n.Absent || n.Resumable)
+	return n != nil && liveNode(n)
 }
+
+// liveNode reports whether a node that is no member has the attributes that a live cluster gives it (docs/policy/state.md 4).
+func liveNode(n *model.Node) bool { return n.Vacant || n.Absent || n.Resumable }
 
 func (s *scheduler) afterStartOf(conn *model.Resource, a *model.Action, more model.Effects) {
 	s.orderAfter(conn, start, a, model.Gate|model.GuestOK|more)
