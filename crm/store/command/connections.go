@@ -36,10 +36,28 @@ func (s *State) showRemotes(ed *cib.Editor) {
 		case r == nil && !configured[name].bundle:
 			s.cannotConnect(ed, name, NotJoined(name))
 		}
-		ed.SetTransient(at, cib.VacantAttribute, "true")
-		st := ed.State(at)
-		st.RemoteNode, st.InCCM, st.NodeFenced = "true", "false", "1"
+		showVacant(ed, name)
 	}
+	// The history of a deleted connection still makes a node, which would be fenced as one that was never seen.
+	for i := range s.Document.Status.Nodes {
+		history := s.Document.Status.Nodes[i].History
+		for j := range history {
+			h := &history[j]
+			if !cib.IsConnectionAgent(h.Class, h.Provider, h.Type) || s.Node(h.ID) != nil {
+				continue
+			}
+			if _, ok := configured[h.ID]; !ok {
+				showVacant(ed, h.ID)
+			}
+		}
+	}
+}
+
+func showVacant(ed *cib.Editor, name string) {
+	at := ed.Node(name, name)
+	ed.SetTransient(at, cib.VacantAttribute, "true")
+	st := ed.State(at)
+	st.RemoteNode, st.InCCM, st.NodeFenced = "true", "false", "1"
 }
 
 // cannotConnect has every member answer the probe of a connection with "not installed". An attempt to start it would fail, and have a
