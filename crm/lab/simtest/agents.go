@@ -263,6 +263,7 @@ func (m *machine) run(p *process, req agents.Request) {
 			w.violate("I21", "%s starts at %q on %s, while it is active there at %q", req.Resource, req.Params[whereParam], m.name, s.where)
 		}
 		w.ledger.startAllowed(m, req.Resource)
+		w.afterPromotedBundle(req.Resource)
 		w.ledger.instances(m, req.Resource)
 		if exclusive(req.Resource) {
 			w.ledger.start(m, req.Resource)
@@ -276,16 +277,16 @@ func (m *machine) run(p *process, req agents.Request) {
 		if !s.active {
 			w.violate("I11", "%s is promoted on %s, where it is not active", req.Resource, m.name)
 		}
-		w.ledger.start(m, promotedRow)
+		w.ledger.start(m, promotedRowOf(s))
 		s.leads = true
-		end = func() { s.unseenRole = false; w.ledger.ready(m, promotedRow) }
+		end = func() { s.unseenRole = false; w.ledger.ready(m, promotedRowOf(s)) }
 		r.outlives = func() { m.completeLater(s, &s.unseenRole, end) }
 	case agents.OpDemote:
 		if elsewhere {
 			break
 		}
 		if !r.own() {
-			w.ledger.stopAllowed(m, promotedRow)
+			w.ledger.stopAllowed(m, promotedRowOf(s))
 		}
 		end = func() { m.demoted(s) }
 	case agents.OpMigrateTo:
@@ -381,8 +382,8 @@ func (m *machine) run(p *process, req agents.Request) {
 // demoted ends the promoted role of a service, if it is one that can have it.
 func (m *machine) demoted(s *service) {
 	s.leads, s.unseenRole = false, false
-	if s.name == "cp" {
-		m.w.ledger.release(m, promotedRow)
+	if s.name == "cp" || s.name == "boxed" && m.w.cfg.PromotedBundle {
+		m.w.ledger.release(m, promotedRowOf(s))
 	}
 }
 

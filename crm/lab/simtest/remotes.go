@@ -33,10 +33,11 @@ func (w *world) remoteDefinition() (resources, constraints string) {
 	const reconnect = `<instance_attributes id="r2-a"><nvpair id="r2-1" name="reconnect_interval" value="10s"/></instance_attributes>`
 	const guest = `<meta_attributes id="g-m"><nvpair id="g-1" name="remote-node" value="g1"/><nvpair id="g-2" name="allow-migrate" value="true"/>
   <nvpair id="g-3" name="remote-connect-timeout" value="20s"/></meta_attributes><operations>`
+	bundle, ofBundle := w.bundleDefinition()
 	resources = fmt.Sprintf(connection, "r1", "") + fmt.Sprintf(connection, "r2", reconnect) + primitive("far") + primitive("guested") +
 		strings.Replace(primitive(guestLauncher), "<operations>", guest, 1) +
-		`<bundle id="box"><podman image="box"/><network control-port="3122"/>` + primitive("boxed") + `</bundle>`
-	return resources, `<rsc_location id="far-r1" rsc="far" node="r1" score="200"/><rsc_location id="guested-g1" rsc="guested" node="g1" score="200"/>
+		bundle
+	return resources, ofBundle + `<rsc_location id="far-r1" rsc="far" node="r1" score="200"/><rsc_location id="guested-g1" rsc="guested" node="g1" score="200"/>
   <rsc_location id="vm-members" rsc="guestvm"><rule id="vm-members-r" score="-INFINITY"><expression id="vm-members-e" attribute="#kind" operation="ne" value="cluster"/></rule></rsc_location>`
 }
 

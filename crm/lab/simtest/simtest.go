@@ -68,6 +68,8 @@ type Config struct {
 	Tools bool
 	// Remotes adds two remote nodes, a guest and a bundle, with faults of their own.
 	Remotes bool
+	// PromotedBundle has the service in that bundle promoted, and one on a remote node ordered after that.
+	PromotedBundle bool
 	// Lasting has the faults followed by some that strike one machine and stay.
 	Lasting bool
 	// Slow makes disks, links and the fence device slow for good, in place of the faults.
