@@ -98,6 +98,7 @@ install_all() {
         rm -f "$unit"
         echo "$PREFIX/lib/systemd/system/$name.service" >> "$list"
     done
+    put 0644 docs/dist/libpod.conf "$PREFIX/lib/systemd/system/libpod-.scope.d/quorate.conf"
     put 0644 docs/dist/sysusers.conf "$PREFIX/lib/sysusers.d/quorate.conf"
     put 0644 docs/dist/tmpfiles.conf "$PREFIX/lib/tmpfiles.d/quorate.conf"
     put_beside 0644 docs/dist/crm.bash "$PREFIX/share/bash-completion/completions/crm" "$share/crm.bash"
@@ -139,7 +140,7 @@ uninstall_all() {
     find "$DESTDIR$PREFIX/share/doc/quorate" -depth -type d -exec rmdir {} \; 2>/dev/null || true
     conf=$DESTDIR/etc/corosync/corosync.conf
     case $(readlink "$conf" || true) in /run/quorate/*) rm "$conf" ;; esac
-    for dir in "$tools" "$share/alerts" "$share" $daemons /var/lib/pacemaker/cib /var/lib/pacemaker; do
+    for dir in "$tools" "$share/alerts" "$share" "$PREFIX/lib/systemd/system/libpod-.scope.d" $daemons /var/lib/pacemaker/cib /var/lib/pacemaker; do
         rmdir "$DESTDIR$dir" 2>/dev/null || true
     done
     case $COMPAT_DIR in */quorate/*) rmdir "$DESTDIR$COMPAT_DIR" "$DESTDIR$(dirname "$COMPAT_DIR")" 2>/dev/null || true ;; esac
