@@ -17,7 +17,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
-.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-bundles test-remotes test-sites test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-bundles test-bundle-db test-remotes test-sites test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -59,6 +59,9 @@ test-services: build ## databases and web servers under Debian's agents on two a
 
 test-bundles: build ## the guide to containers with Debian's podman, and faults: needs root (CASES="kill power-off")
 	@.ci/services/bundles.py $(CASES)
+
+test-bundle-db: build ## the guide to a database in a bundle, with Debian's podman and redis, and faults: needs root (CASES="pause cable")
+	@.ci/services/bundledb.py $(CASES)
 
 test-remotes: build ## the guides to a remote node and a guest with PostgreSQL, and faults: needs root
 	@.ci/services/remotes.py

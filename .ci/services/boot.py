@@ -116,5 +116,5 @@ while True:
         code = os.waitstatus_to_exitcode(status)
         print("the daemon ended:", code, file=sys.stderr, flush=True)
         if code not in (0, 78):
-            time.sleep(1)
+            time.sleep(0.1)  # RestartSec of the unit
             running[0] = daemon()

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Mapping
 
 import clients
 import examples
@@ -41,24 +42,18 @@ class Web(kinds.Service):
     order = (*kinds.both(REPLICAS[0][0], "start", CONTAINERS[0]), (("start", REPLICAS[1][0]), ("start", CONTAINERS[1])))
 
 
-class Bundles(scenario.Scenario):
-    """The bundle of the guide. A case may add bundles of its own, and removes them again."""
-    service = Web()
+class Podman(scenario.Scenario):
+    """Machines that run containers."""
     prepare = """mount -t cgroup2 cgroup2 /sys/fs/cgroup
 mkdir -p /etc/containers /var/srv; cp /lab/containers.conf /etc/containers/; mount --bind /var/srv /srv"""
 
-    def set_up(self) -> None:
+    def form(self) -> None:
         lab = self.lab
         lab.containers = True
         with open(f"{lab.dir}/common/containers.conf", "w") as f:
             f.write(CONTAINERS_CONF)
         self.note_agents("podman", "IPaddr2")
         lab.form()
-        self.follow("guides/containers", lambda text: manual.for_lab(lab, text), lambda block: manual.nodes_of(lab, block))
-        self.clients = [clients.Web(address) for address in ADDRESSES]
-        for client in self.clients:
-            client.every = 0.2
-            client.start()
 
     def note_agents(self, *names: str) -> None:
         """A bundle chooses its agents itself, so what writes the ledger takes their place."""
@@ -79,6 +74,33 @@ mkdir -p /etc/containers /var/srv; cp /lab/containers.conf /etc/containers/; mou
     def rest(self) -> None:
         self.at_rest(list(self.lab.nodes.values()))
 
+    def running(self, container: str) -> list[str]:
+        """The machines on which podman itself says that a container runs."""
+        return [m.name for m in self.lab.nodes.values() if m.outer and container in m.run("podman", "ps", "--format={{.Names}}").split()]
+
+    def verdict(self) -> dict[str, object]:
+        return {"down": [], **json.loads(self.crm("status", "--output", "json"))}
+
+    def remove(self, *resources: str) -> None:
+        for name in resources:
+            self.crm("resource", "stop", name)
+        self.rest()
+        self.crm("configure", "delete", *resources)
+
+
+class Bundles(Podman):
+    """The bundle of the guide. A case may add bundles of its own, and removes them again."""
+    service = Web()
+
+    def set_up(self) -> None:
+        lab = self.lab
+        self.form()
+        self.follow("guides/containers", lambda text: manual.for_lab(lab, text), lambda block: manual.nodes_of(lab, block))
+        self.clients = [clients.Web(address) for address in ADDRESSES]
+        for client in self.clients:
+            client.every = 0.2
+            client.start()
+
     def settle(self) -> None:
         self.rest()
         since = time.time()
@@ -90,21 +112,8 @@ mkdir -p /etc/containers /var/srv; cp /lab/containers.conf /etc/containers/; mou
     def gap(self, begin: float) -> float:
         return max(c.gap(begin, time.time()) for c in self.clients)
 
-    def running(self, container: str) -> list[str]:
-        """The machines on which podman itself says that a container runs."""
-        return [m.name for m in self.lab.nodes.values() if m.outer and container in m.run("podman", "ps", "--format={{.Names}}").split()]
-
-    def verdict(self) -> dict[str, object]:
-        return {"down": [], **json.loads(self.crm("status", "--output", "json"))}
-
     def busybox(self, container: str, *argv: str, check: bool = True) -> str:
         return self.host(container).run("podman", "exec", container, "/bin/busybox", *argv, check=check)
-
-    def remove(self, *resources: str) -> None:
-        for name in resources:
-            self.crm("resource", "stop", name)
-        self.rest()
-        self.crm("configure", "delete", *resources)
 
 
 def get(url: str) -> str:
@@ -252,8 +261,8 @@ CASES = {case.__name__.replace("_", "-"): case for case in (
     settings, stop_start, restart, ban, too_few_nodes, change, crash, missing_image, host_ports, kill, power_off, cable)}
 
 
-def install() -> list[str]:
-    if missing := [package for package, file in PACKAGES.items() if not os.path.exists(file)]:
+def install(packages: Mapping[str, str] = PACKAGES) -> list[str]:
+    if missing := [package for package, file in packages.items() if not os.path.exists(file)]:
         env = dict(os.environ, DEBIAN_FRONTEND="noninteractive", RUNLEVEL="1")
         apt = ["apt-get", "-o", "DPkg::Lock::Timeout=600", "-qq"]
         subprocess.run([*apt, "update"], env=env, check=True)

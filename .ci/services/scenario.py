@@ -42,6 +42,8 @@ class Scenario:
     size = 3
     # The judge's view of the resources. Those that are exclusive are also watched for needless starts.
     service: kinds.Service
+    # Further resources whose starts are counted.
+    counted: tuple[str, ...] = ()
     # Shell text for each boot of a machine.
     prepare = ""
 
@@ -115,7 +117,7 @@ class Scenario:
         fenced = sorted(node for _, node, _, what, _ in recent if what == "fence")
         expect(fenced == sorted(want.fenced), f"fenced were {fenced}, and should be {sorted(want.fenced)}")
         starts = collections.Counter(name for _, _, name, what, how in recent
-                                     if (what, how) == ("start", "begins") and name in self.service.exclusive)
+                                     if (what, how) == ("start", "begins") and name in (*self.service.exclusive, *self.counted))
         expect(starts == collections.Counter(want.starts), f"the starts were {dict(starts)}, and should be {want.starts}")
 
 
