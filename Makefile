@@ -75,7 +75,7 @@ test-manual: build ## follows the tour and the guides on machines of namespaces:
 
 test-migrate: build ## real Pacemaker 2.1 and 3.0 moved to Quorate and back, with a fault at each step: needs root; goes on where it was stopped (SHORT=1: one round trip)
 	@python3 -B .ci/migrate/test_judge.py
-	@.ci/migrate/run $(if $(SHORT),--short) $(if $(JOBS),--jobs $(JOBS)) $(CASES)
+	@.ci/migrate/run $(if $(SHORT),--short) $(if $(SPREAD),--spread) $(if $(JOBS),--jobs $(JOBS)) $(CASES)
 
 # Pacemaker is that of this machine's Debian, unpacked beside it, or with PEER_ROOT=DIR that of a root such as .ci/debian-root makes.
 TWIN ?= $(if $(SHORT),control short)
