@@ -94,6 +94,7 @@ type Leader struct {
 	records      []DecisionRecord
 	reasons      map[int]string // of the present decision's actions, by number
 	relations    relations      // of resources, found when they matter to the present decision
+	colocations  relations      // are the same without the orders
 	failure      string         // why the policy could not decide; "" = it could
 	fencing      fencingRetries
 	window       dispatchWindow
@@ -611,6 +612,7 @@ func (l *Leader) replace(q *Question, a *Answer, number uint64, finished []comma
 	l.unfenced, l.units, l.unprobed = a.unfenced, a.units, a.unprobed
 	l.due = a.due
 	l.inFlight, l.fresh, l.relations = map[command.ActionID]int{}, true, relations{}
+	l.colocations = relations{}
 	l.recheckAt = time.Time{}
 	if at := a.Decision.Graph.RecheckBy; at != 0 {
 		l.recheckAt = time.Unix(max(at, q.Now.Unix()+1), 0)

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -13,12 +14,15 @@ type relations struct {
 }
 
 // relate finds the relations of a configuration. Its effort is that of reading the configuration once.
-func relate(c *cib.Configuration) relations {
+func relate(c *cib.Configuration) relations { return relateBy(c, cib.Order, cib.Colocation) }
+
+// relateBy is relate for some kinds of constraints.
+func relateBy(c *cib.Configuration, kinds ...cib.ConstraintKind) relations {
 	r := relations{joined: map[string]string{}}
 	named := map[string]bool{}
 	for i := range c.Constraints {
 		k := &c.Constraints[i]
-		if k.Kind != cib.Order && k.Kind != cib.Colocation {
+		if !slices.Contains(kinds, k.Kind) {
 			continue
 		}
 		first := ""

@@ -96,6 +96,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 	last := false // all that can begin has begun
 	undone := w.undone()
 	search := search{l: l, p: p}
+	scores := firstScores{l: l, progress: p, transition: number}
 	unsent := unsentNotifications{progress: p, term: l.term, transition: number}
 	present := number == l.transition
 	l.window.release(p)
@@ -171,6 +172,9 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 				return w.deferFor(a, on...)
 			}
 			if on := search.holds(a); len(on) > 0 {
+				return w.deferFor(a, on...)
+			}
+			if on := scores.holds(a); len(on) > 0 && !search.failed(l.family(a.Resource.ID)) {
 				return w.deferFor(a, on...)
 			}
 		}
