@@ -105,6 +105,7 @@ test-tools: build ## the tools' options and XML against Pacemaker's help and API
 	    as=3.0; ! grep -q '^12' $$root/etc/debian_version || as=2.1; \
 	    .ci/tools -root $$root -as $$as options && .ci/tools -root $$root -as $$as schemas || exit 1; \
 	done
+	@root=$$(.ci/api-schemas) && .ci/tools -root $$root -as none schemas
 
 test-pcs: build ## Debian's pcs on a file and on three nodes, and Ansible's modules that call it, without Pacemaker: needs root, and ROOTS="DIR ..."
 	@for root in $(ROOTS); do .ci/overlay $$root /src/.ci/pcs/run && .ci/pcs/with-ansible $$root /src/.ci/pcs/run ansible || exit 1; done

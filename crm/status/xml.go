@@ -212,6 +212,8 @@ func (x *xmlWriter) summary(o Options) {
 	unless(o.NoCounts, "nodes_configured", "number", strconv.Itoa(len(c.Nodes)))
 	unless(o.NoCounts, "resources_configured", "number", strconv.Itoa(total), "disabled", strconv.Itoa(disabled), "blocked", strconv.Itoa(blocked))
 	var a attributes
+	a.flag("fencing-enabled", c.Options.FencingEnabled)
+	a.add("fencing-timeout-ms", strconv.FormatInt(c.Options.FencingTimeoutMS, 10))
 	a.flag("stonith-enabled", c.Options.FencingEnabled)
 	a.flag("symmetric-cluster", c.Options.Symmetric)
 	a.add("no-quorum-policy", quorumWords[c.Options.QuorumPolicy])
@@ -297,6 +299,7 @@ func (x *xmlWriter) history() {
 			}
 			a := attributes{"id", shownName(r)}
 			a.flag("orphan", r.Removed)
+			a.flag("removed", r.Removed)
 			if !r.Removed {
 				a.add("migration-threshold", strconv.Itoa(int(r.MigrationThreshold)))
 				if count > 0 {

@@ -15,23 +15,27 @@ import (
 // release is a release of Pacemaker that the tools can answer as.
 type release struct {
 	version, api string
-	// newer matches the attributes of the XML output that its API schema does not have; nil = none.
-	newer func() *regexp.Regexp
+	// newer has patterns for the attributes of the XML output that its API schema does not have.
+	newer []string
 	// oldWords says that results and maintenance are worded as before Pacemaker 2.1.6.
 	oldWords bool
 	// transientPatterns says that crm_attribute changes only transient attributes by a pattern.
 	transientPatterns bool
 }
 
+// Patterns for attributes of the XML output, by the version of the API schema that first has them. Their group is what
+// stands before the attribute in its element.
+const (
+	sinceAPI228 = `(<(?:resource|group|clone|bundle) [^>]*?) maintenance="\w+"`
+	sinceAPI241 = `(<(?:resource|resource_history) [^>]*?) removed="\w+"`
+	sinceAPI242 = `(<cluster_options) fencing-enabled="\w+" fencing-timeout-ms="-?\d+"`
+)
+
 // releases are what releaseVariable chooses from, by the name in it.
 var releases = map[string]release{
-	"": {version: status.PacemakerVersion, api: status.APIVersion},
-	"3.0": {version: "3.0.0", api: "2.38", newer: func() *regexp.Regexp {
-		return regexp.MustCompile(`(<resource [^>]*?) removed="\w+"`)
-	}},
-	"2.1": {version: "2.1.5", api: "2.25", oldWords: true, transientPatterns: true, newer: func() *regexp.Regexp {
-		return regexp.MustCompile(`(<(?:resource|group|clone|bundle) [^>]*?) (?:removed="\w+"( blocked="\w+") )?maintenance="\w+"`)
-	}},
+	"":    {version: status.PacemakerVersion, api: status.APIVersion},
+	"3.0": {version: "3.0.0", api: "2.38", newer: []string{sinceAPI241, sinceAPI242}},
+	"2.1": {version: "2.1.5", api: "2.25", newer: []string{sinceAPI228, sinceAPI241, sinceAPI242}, oldWords: true, transientPatterns: true},
 }
 
 // The release is named by a variable, or else by a file beside quorated.toml: pcs gives its tools an empty environment,
@@ -78,5 +82,8 @@ func (r release) xml(text string) string {
 		return text
 	}
 	text = strings.Replace(text, `api-version="`+status.APIVersion+`"`, `api-version="`+r.api+`"`, 1)
-	return r.newer().ReplaceAllString(text, "$1$2")
+	for _, pattern := range r.newer {
+		text = regexp.MustCompile(pattern).ReplaceAllString(text, "$1")
+	}
+	return text
 }
