@@ -79,9 +79,10 @@ func main() {
 				Flags: append(clusterFlags(),
 					&cli.IntFlag{Name: "times", DefaultText: "10, and 3 in a comparison", Usage: "how often each figure is taken"},
 					&cli.BoolFlag{Name: "peer", Usage: "compare with the corosync and Pacemaker installed here; with a PART, measure these alone"},
+					&cli.BoolFlag{Name: "remote", Usage: "compare a remote node with one of the pacemaker-remote installed here"},
 					&cli.StringFlag{Name: "release", Usage: "compare failover with the programs in this folder, such as bin/releases/COMMIT"},
 					&cli.DurationFlag{Name: "soak", Value: 10 * time.Minute, Usage: "how long the part soak takes; it is taken only when named"},
-					&cli.StringFlag{Name: "document", Usage: "file whose section \"peer\", \"release\" or of this profile is replaced"}),
+					&cli.StringFlag{Name: "document", Usage: "file whose section \"peer\", \"remote\", \"release\" or of this profile is replaced"}),
 				Action: measure,
 			},
 			twinCommand(),
@@ -111,6 +112,8 @@ func helper(args []string) {
 		err = lab.OracleHold(args[1], args[2], args[3])
 	case args[0] == "peer-node" && len(args) == 3:
 		err = lab.PeerNode(args[1], args[2])
+	case args[0] == "peer-remote" && len(args) == 3:
+		err = lab.PeerRemote(args[1], args[2])
 	case args[0] == "fence-agent":
 		os.Exit(lab.FenceAgent(args[1:], os.Stdin, os.Stdout, os.Stderr))
 	default:
@@ -195,7 +198,7 @@ func measure(c *cli.Context) error {
 				return err
 			}
 		}
-		return lab.Measure(ctx, lab.MeasureConfig{Release: release, Times: c.Int("times"), Peer: c.Bool("peer"), Soak: c.Duration("soak"), Document: c.String("document"), RunConfig: lab.RunConfig{Bin: bin,
+		return lab.Measure(ctx, lab.MeasureConfig{Release: release, Times: c.Int("times"), Peer: c.Bool("peer"), Remote: c.Bool("remote"), Soak: c.Duration("soak"), Document: c.String("document"), RunConfig: lab.RunConfig{Bin: bin,
 			Dir: c.String("dir"), Nodes: c.Int("nodes"), Profile: c.String("timing"), Cases: c.Args().Slice(), Out: os.Stdout}})
 	})
 }

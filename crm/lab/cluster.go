@@ -56,6 +56,7 @@ type machine struct {
 	index  int
 	root   string
 	client *client.Client
+	remote bool // it is a remote node and no member
 
 	mu   sync.Mutex // guards host and keeps power operations apart
 	host *host      // nil = no power
@@ -88,6 +89,7 @@ type cluster struct {
 // clusterConfig says what a cluster is like.
 type clusterConfig struct {
 	nodes   int
+	remotes int    // how many of the nodes, the last ones, are remote nodes
 	bin     string // folder with quorated and quorate-lab
 	dir     string // empty folder on a real disk
 	profile profile
@@ -113,7 +115,7 @@ func newCluster(ctx context.Context, cfg clusterConfig) (*cluster, error) {
 		return nil, err
 	}
 	for i := range cfg.nodes {
-		m := &machine{name: fmt.Sprintf("n%d", i+1), index: i}
+		m := &machine{name: fmt.Sprintf("n%d", i+1), index: i, remote: i >= cfg.nodes-cfg.remotes}
 		m.root = filepath.Join(cfg.dir, m.name)
 		m.client = client.New(filepath.Join(m.root, "run", "api.sock"))
 		etc := filepath.Join(m.root, "etc")
@@ -199,6 +201,11 @@ func (c *cluster) node(name string) *machine {
 		}
 	}
 	return nil
+}
+
+// members lists the machines that are no remote nodes.
+func (c *cluster) members() []*machine {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(m *machine) bool { return m.remote })
 }
 
 func (c *cluster) names() []string {
@@ -383,7 +390,7 @@ func (c *cluster) form(ctx context.Context) error {
 			return err
 		}
 		// An odd number votes, or two.
-		if want := len(c.nodes); len(local.Voters) < want && (want == 2 || len(local.Voters) < want-1+want%2) || !local.Idle {
+		if want := len(c.members()); len(local.Voters) < want && (want == 2 || len(local.Voters) < want-1+want%2) || !local.Idle {
 			return fmt.Errorf("voters are %v, idle is %v", local.Voters, local.Idle)
 		}
 		c.top.Lock()
@@ -405,11 +412,19 @@ func (c *cluster) enter(m *machine, args ...string) error {
 
 // join has a machine join the cluster of a member.
 func (c *cluster) join(ctx context.Context, member, m *machine) error {
+	create := []string{"cluster", "token", "create", m.name}
+	if m.remote {
+		create = append(create, "--remote")
+	}
 	var token string
 	if err := c.poll(ctx, 10*time.Second, "a join token", func() (err error) {
-		token, err = c.crm(member, "cluster", "token", "create", m.name)
+		token, err = c.crm(member, create...)
 		return err
 	}); err != nil {
+		return err
+	}
+	if m.remote {
+		_, err := c.crm(m, "cluster", "join", strings.TrimSpace(token), "--remote", "--node", m.name)
 		return err
 	}
 	return c.enter(m, "join", strings.TrimSpace(token))
@@ -471,10 +486,11 @@ func (m *machine) local(ctx context.Context) (*api.Local, error) {
 // leader is the machine that leads, by its own word and that of a majority.
 func (c *cluster) leader(ctx context.Context) (*machine, error) {
 	votes := map[string]int{}
-	all := len(c.nodes)
-	for _, m := range c.nodes {
+	members := c.members()
+	all := len(members)
+	for _, m := range members {
 		if !m.on() {
-			if len(c.nodes) == 2 {
+			if len(members) == 2 {
 				all-- // the other one goes on alone
 			}
 			continue

@@ -223,23 +223,29 @@ func (b *bench) grow(n int, interval string, limit time.Duration) (time.Duration
 	return time.Since(began), nil
 }
 
-// stackProcesses lists the daemons of the measured system on all machines: the oldest process of each program, which
+// stackProcesses lists the daemons of the measured system on all machines.
+func (c *cluster) stackProcesses() (pids []int) {
+	for _, m := range c.nodes {
+		pids = append(pids, m.stackProcesses()...)
+	}
+	return pids
+}
+
+// stackProcesses lists the daemons of the measured system on a machine: the oldest process of each program, which
 // leaves out those that were forked for an agent, and the node process.
-func (b *bench) stackProcesses() (pids []int) {
-	for _, m := range b.nodes {
-		h, err := m.powered()
-		if err != nil {
-			continue
-		}
-		list := h.processes()
-		slices.SortFunc(list, func(a, b process) int { return cmp.Compare(a.pid, b.pid) })
-		seen := map[string]bool{}
-		for _, p := range list {
-			name, line := filepath.Base(p.args[0]), strings.Join(p.args, " ")
-			if !seen[line] && (name == "quorated" || name == "corosync" || strings.HasPrefix(name, "pacemaker")) {
-				seen[line] = true
-				pids = append(pids, p.pid)
-			}
+func (m *machine) stackProcesses() (pids []int) {
+	h, err := m.powered()
+	if err != nil {
+		return nil
+	}
+	list := h.processes()
+	slices.SortFunc(list, func(a, b process) int { return cmp.Compare(a.pid, b.pid) })
+	seen := map[string]bool{}
+	for _, p := range list {
+		name, line := filepath.Base(p.args[0]), strings.Join(p.args, " ")
+		if !seen[line] && (name == "quorated" || name == "corosync" || strings.HasPrefix(name, "pacemaker")) {
+			seen[line] = true
+			pids = append(pids, p.pid)
 		}
 	}
 	return pids

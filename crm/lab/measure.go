@@ -26,6 +26,8 @@ type MeasureConfig struct {
 	Times     int // how often each figure is taken; 0 = 10, and 3 in a comparison
 	// Peer compares with corosync and Pacemaker as installed here. Parts that are named are taken of these alone.
 	Peer bool
+	// Remote compares a remote node with one of Pacemaker.
+	Remote bool
 	// Release is a folder with the programs of another build, whose failover is compared; "" = none.
 	Release string
 	Soak    time.Duration // of the part soak; 0 = 10 minutes
@@ -466,6 +468,9 @@ func (b *bench) cold(all bool) (float64, error) {
 func Measure(ctx context.Context, cfg MeasureConfig) error {
 	if err := cfg.validate(); err != nil {
 		return err
+	}
+	if cfg.Remote {
+		return compareRemote(ctx, cfg)
 	}
 	if cfg.Release != "" || cfg.Peer && len(cfg.Cases) == 0 {
 		return compare(ctx, cfg)

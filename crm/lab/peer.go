@@ -54,7 +54,12 @@ func newPeer(c *cluster, profile string, n int, monitor string, grouped bool) *p
 		p.token = 300 * time.Millisecond
 	}
 	self := filepath.Join(c.bin, "quorate-lab")
-	c.program = func(m *machine) []string { return []string{self, "peer-node", c.dir, m.root} }
+	c.program = func(m *machine) []string {
+		if m.remote {
+			return []string{self, "peer-remote", c.dir, m.root}
+		}
+		return []string{self, "peer-node", c.dir, m.root}
+	}
 	return p
 }
 
@@ -66,11 +71,11 @@ func (p *peer) boot() error {
 		fmt.Fprintf(&conf, " token: %d\n", p.token.Milliseconds())
 	}
 	conf.WriteString("}\nsystem {\n sched_rr: no\n move_to_root_cgroup: no\n}\nquorum {\n provider: corosync_votequorum\n")
-	if len(p.nodes) == 2 {
+	if len(p.members()) == 2 {
 		conf.WriteString(" two_node: 1\n")
 	}
 	conf.WriteString("}\nlogging {\n to_stderr: no\n to_logfile: yes\n logfile: /var/log/corosync.log\n to_syslog: no\n}\nnodelist {\n")
-	for _, m := range p.nodes {
+	for _, m := range p.members() {
 		fmt.Fprintf(&conf, " node {\n  nodeid: %d\n  name: %s\n", m.index+1, m.name)
 		for l := range links {
 			fmt.Fprintf(&conf, "  ring%d_addr: %s\n", l, m.address(l))
@@ -82,6 +87,9 @@ func (p *peer) boot() error {
 		etc := filepath.Join(m.root, "peer", "etc")
 		if err := errors.Join(os.MkdirAll(etc, 0o755), os.WriteFile(filepath.Join(etc, "corosync.conf"), []byte(conf.String()), 0o600),
 			os.WriteFile(filepath.Join(etc, "authkey"), []byte(strings.Repeat("k", 256)), 0o400)); err != nil {
+			return err
+		}
+		if err := p.prepareRemote(m); err != nil {
 			return err
 		}
 		if err := p.on(m); err != nil {

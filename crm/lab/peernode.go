@@ -25,7 +25,7 @@ func PeerNode(base, root string) error {
 	}
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM)
-	corosync, err := startPeerDaemon("corosync")
+	corosync, err := startPeerDaemon("corosync", "-f")
 	if err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func PeerNode(base, root string) error {
 		case <-time.After(50 * time.Millisecond):
 		}
 	}
-	pacemaker, err := startPeerDaemon("pacemakerd")
+	pacemaker, err := startPeerDaemon("pacemakerd", "-f")
 	if err != nil {
 		return err
 	}
@@ -106,15 +106,18 @@ func preparePeerNode(base, own string) error {
 	return os.WriteFile(peerPrepared, nil, 0o644)
 }
 
-// peerDaemon is a running corosync or pacemakerd.
+// peerDaemon is a running corosync, pacemakerd or pacemaker-remoted.
 type peerDaemon struct {
 	process *os.Process
 	ended   chan error
 }
 
-func startPeerDaemon(name string) (*peerDaemon, error) {
-	cmd := exec.Command(name, "-f")
+func startPeerDaemon(name string, args ...string) (*peerDaemon, error) {
+	cmd := exec.Command(name, args...)
 	cmd.Env = append(os.Environ(), "PCMK_logfile=/var/log/pacemaker/pacemaker.log", "PCMK_logpriority=error")
+	if _, err := os.Stat(peerRemoteKey); err == nil {
+		cmd.Env = append(cmd.Env, "PCMK_authkey_location="+peerRemoteKey)
+	}
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {

@@ -31,7 +31,7 @@ const twinDefinition = "[cluster]\nname = \"lab\"\n[timing]\ndead-after = \"3s\"
 type player struct {
 	*cluster
 	stack string
-	// down are the machines whose cluster software was stopped, or that were cut off.
+	// down are the machines whose cluster software was stopped, or that were cut off or frozen.
 	down map[*machine]bool
 	// waiting has the names of the machines that the fence device has switched on, and that wait for the step "boot".
 	waiting sync.Map
@@ -42,27 +42,45 @@ type player struct {
 	read   int // how much of the agents' log belongs to earlier steps
 }
 
-// play makes a cluster of a stack in an empty folder and records a scenario on it.
-func play(ctx context.Context, cfg *TwinConfig, s *twin.Scenario, stack, dir string) (twin.Recording, error) {
-	c, err := newCluster(ctx, clusterConfig{nodes: s.Nodes, bin: cfg.Bin, dir: dir, profile: profiles["default"], level: "info", def: twinDefinition})
+// newPlayer makes the machines of a scenario in an empty folder, without power.
+func newPlayer(ctx context.Context, bin string, s *twin.Scenario, stack, dir, definition string) (*player, error) {
+	c, err := newCluster(ctx, clusterConfig{nodes: s.Nodes + s.Remotes, remotes: s.Remotes, bin: bin, dir: dir,
+		profile: profiles["default"], level: "info", def: definition})
 	if err != nil {
 		return nil, err
 	}
-	defer c.Close()
-	p := &player{cluster: c, stack: stack, down: map[*machine]bool{}}
-	if err := p.prepare(s, cfg.release); err != nil {
-		return nil, err
+	return &player{cluster: c, stack: stack, down: map[*machine]bool{}}, nil
+}
+
+// begin forms the cluster, with our tools answering as a release of Pacemaker, and waits until it is at rest.
+func (p *player) begin(ctx context.Context, s *twin.Scenario, release string) error {
+	err := p.prepare(s, release)
+	if err != nil {
+		return err
 	}
-	if stack == stackPacemaker {
-		err = newPeer(c, "default", 0, "", false).boot()
+	if p.stack == stackPacemaker {
+		err = newPeer(p.cluster, "default", 0, "", false).boot()
 	} else {
-		err = c.form(ctx)
+		err = p.form(ctx)
 	}
 	if err == nil {
 		err = p.awaitRest(ctx, &twin.Outcome{})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("form the cluster: %w", err)
+		return fmt.Errorf("form the cluster: %w", err)
+	}
+	return nil
+}
+
+// play makes a cluster of a stack in an empty folder and records a scenario on it.
+func play(ctx context.Context, cfg *TwinConfig, s *twin.Scenario, stack, dir string) (twin.Recording, error) {
+	p, err := newPlayer(ctx, cfg.Bin, s, stack, dir, twinDefinition)
+	if err != nil {
+		return nil, err
+	}
+	defer p.Close()
+	if err := p.begin(ctx, s, cfg.release); err != nil {
+		return nil, err
 	}
 	var recording twin.Recording
 	for _, step := range s.Steps {
@@ -179,6 +197,8 @@ func (p *player) carryOut(ctx context.Context, step twin.Step) (output string, e
 	case "cut":
 		p.down[p.node(step.Args[0])] = true
 		return "", p.isolate(p.node(step.Args[0]))
+	case "freeze":
+		return "", p.freeze(p.node(step.Args[0]))
 	case "shutdown":
 		return "", p.shutDown(ctx, p.node(step.Args[0]))
 	case "boot":
@@ -190,7 +210,18 @@ func (p *player) carryOut(ctx context.Context, step twin.Step) (output string, e
 	return "", fmt.Errorf("the lab does not know %q", step.Verb)
 }
 
-// up lists the machines that are to be members now.
+// freeze stops the daemons of a machine where they are. Its kernel still takes what is sent to them.
+func (p *player) freeze(m *machine) error {
+	p.down[m] = true
+	for _, pid := range m.stackProcesses() {
+		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+			return fmt.Errorf("freeze %s: %w", m.name, err)
+		}
+	}
+	return nil
+}
+
+// up lists the machines that are to be online now.
 func (p *player) up() []*machine {
 	return slices.DeleteFunc(slices.Clone(p.nodes), func(m *machine) bool { return !m.on() || p.down[m] })
 }

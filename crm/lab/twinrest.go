@@ -152,8 +152,9 @@ func (p *player) agentLog(from int) (string, error) {
 }
 
 func (p *player) expectsQuorum() bool {
-	up := len(p.up())
-	return 2*up > len(p.nodes) || up == 1 && len(p.nodes) == 2
+	up := len(slices.DeleteFunc(p.up(), func(m *machine) bool { return m.remote }))
+	members := len(p.members())
+	return 2*up > members || up == 1 && members == 2
 }
 
 // idle returns the status if the cluster has taken note of all that has happened to its machines and has nothing to do.
@@ -179,7 +180,8 @@ func (p *player) idle() (*twin.Status, error) {
 		if slices.Contains(p.up(), m) {
 			want = "online"
 		}
-		if got := status.Nodes[m.name]; got != want {
+		// A remote node is not known until the first step has configured its connection.
+		if got, known := status.Nodes[m.name]; got != want && (known || !m.remote) {
 			return nil, fmt.Errorf("%s is %s", m.name, got)
 		}
 	}

@@ -27,7 +27,7 @@ func (s *Scenario) configuration(base string) (*cib.Configuration, error) {
 		delay = `pcmk_delay_base="n1:8s"`
 	}
 	text := fmt.Sprintf(common, base, strings.Join(s.nodeNames(), " "), delay)
-	for i, name := range s.nodeNames() {
+	for i, name := range s.nodeNames()[:s.Nodes] {
 		text += fmt.Sprintf("node %d: %s\n", i+1, name)
 	}
 	list, errs := cibcrm.Parse(text + s.statements)

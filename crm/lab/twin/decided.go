@@ -1,7 +1,6 @@
 package twin
 
 import (
-	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,34 +21,27 @@ func restartedWhileProbing(p *stepPair, d Difference) bool {
 		slices.Equal(p.theirs.Services, p.ours.Services) && addsOnly(d.Ours, d.Theirs, func(call string) bool { return !strings.Contains(call, "=") })
 }
 
+// roles lists the services that are active with their roles, without their nodes.
+func roles(o *Outcome) (list []string) {
+	for _, service := range o.Services {
+		list = append(list, service[:strings.LastIndexByte(service, ' ')])
+	}
+	return list
+}
+
+// followsFromPlacement reports whether a difference is of a kind that a service on another node brings with it.
+func followsFromPlacement(d Difference) bool {
+	return slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors, KindStatus}, d.Kind)
+}
+
 var optionalWithClone = regexp.MustCompile(`(?m)^colocation \S+ \d+: \S+ (dbs:Promoted|caches)$`)
 
 // placedAsByVersion3 matches a step beside Pacemaker 2.1 after which the same services run in the same roles, but on other
 // nodes, if a generated scenario has an optional colocation with its clone.
 func placedAsByVersion3(p *stepPair, d Difference) bool {
 	version2 := slices.ContainsFunc(p.theirs.Calls, func(c Call) bool { return c.Environment["PCMK_mcp"] != "" })
-	roles := func(o *Outcome) (list []string) {
-		for _, service := range o.Services {
-			list = append(list, service[:strings.LastIndexByte(service, ' ')])
-		}
-		return list
-	}
 	return version2 && optionalWithClone.MatchString(p.scenario.Text) && !slices.Equal(p.theirs.Services, p.ours.Services) &&
-		slices.Equal(roles(p.theirs), roles(p.ours)) && slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors, KindStatus}, d.Kind)
-}
-
-// startedByAnEarlyScore matches a start and a stop of a service that nothing orders after a promotion, on a node whose
-// instance has set its score while another one was still starting. The service ends up where Pacemaker has it.
-func startedByAnEarlyScore(p *stepPair, d Difference) bool {
-	resource, node, _ := strings.Cut(d.Subject, " on ")
-	start := p.lastCall(resource, node, math.MaxInt, "start")
-	if d.Kind != KindCalls || start == nil || d.Ours != strings.TrimSpace(d.Theirs+" start stop") || !slices.Equal(p.theirs.Services, p.ours.Services) {
-		return false
-	}
-	return slices.ContainsFunc(p.ours.Calls, func(c Call) bool {
-		return c.Operation == "start" && c.Tools != "" && c.Node != node && c.Begin < start.Begin && start.Begin < c.End &&
-			!p.scenario.ordered[[2]string{c.Resource, resource}]
-	})
+		slices.Equal(roles(p.theirs), roles(p.ours)) && followsFromPlacement(d)
 }
 
 // decidedAgainAtOnce matches a step in which Quorate has done what Pacemaker has, and after that has moved services to where
@@ -69,5 +61,5 @@ func decidedAgainAtOnce(p *stepPair, d Difference) bool {
 	}
 	theirs, ours := changes(p.theirs), changes(p.ours)
 	return len(theirs) > 0 && len(theirs) < len(ours) && len(without(theirs, ours[:len(theirs)])) == 0 &&
-		slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors, KindStatus}, d.Kind)
+		followsFromPlacement(d)
 }

@@ -16,7 +16,7 @@ var intended = []struct {
 }{
 	{"the daemon's variables", variables("GOTRACEBACK", "HA_LOGD", "HA_LOGFILE", "HA_RSCTMP", "HA_SBIN_DIR", "HA_VARRUN", "HOME", "LC_ALL",
 		"PATH", "PCMK_logfile", "PCMK_logpriority", "PCMK_watchdog", "QUORATE_RUN", "SHELL", "PCMK_service", "OCF_RESKEY_crm_feature_set",
-		"PCMK_LOGFACILITY", "PCMK_LOGFILE")},
+		"PCMK_LOGFACILITY", "PCMK_LOGFILE", "PCMK_authkey_location")},
 	{"variables of Pacemaker 2", func(p *stepPair, d Difference) bool {
 		return variables("HA_mcp", "PCMK_mcp", "HA_quorum_type", "PCMK_quorum_type")(p, d) && d.Theirs == absent
 	}},
@@ -49,12 +49,17 @@ var intended = []struct {
 	{"the stop of a deleted resource", stopOfDeleted},
 	{"a restart stays on its node", restartInPlace},
 	{"an optional colocation with a clone", placedAsByVersion3},
-	{"the first promotion score", startedByAnEarlyScore},
 	{"a decision after each transition", decidedAgainAtOnce},
 	{"alarms", func(_ *stepPair, d Difference) bool {
 		return d.Kind == KindStatus && d.Theirs == "" && strings.HasPrefix(d.Ours, "attribute anomaly-")
 	}},
 	{"a fence device stays started", deviceStaysStarted},
+	{"what a stopped node has left running", leftRunning},
+	{"a probe after a live migration", probedAfterMigration},
+	{"starts when the quorum is back", startedBeforeFencing},
+	{"variables on a remote node", variablesOnRemote},
+	{"tools on a remote node", toolsOnRemote},
+	{"the connection of a lost remote node", connectionOfOfflineNode},
 }
 
 // intendedAs returns the name under which a difference is intended, or "".

@@ -62,7 +62,7 @@ func listsWithoutQuorum(p *stepPair, d Difference) bool {
 // notifiedAfterFencing matches the notifications that Pacemaker leaves out when it fences a node that is online, and that
 // node is its leader, and the first one that a new leader repeats. A recording does not say who leads.
 func notifiedAfterFencing(p *stepPair, d Difference) bool {
-	wasOnline := !slices.Contains([]string{"poweroff", "cut", "boot"}, p.scenario.Steps[p.step].Verb)
+	wasOnline := !slices.Contains([]string{"poweroff", "cut", "freeze", "boot"}, p.scenario.Steps[p.step].Verb)
 	afterFencing := func(call string) bool {
 		return slices.Contains([]string{"notify-pre-demote", "notify-post-demote", "notify-pre-stop", "notify-post-stop"}, call)
 	}

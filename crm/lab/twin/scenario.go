@@ -15,7 +15,9 @@ import (
 type Scenario struct {
 	Name  string
 	Text  string
-	Nodes int
+	Nodes int // members
+	// Remotes is the number of further machines, which are remote nodes: 0 or 1.
+	Remotes int
 	// Steps begin with the one that loads the configuration.
 	Steps []Step
 	// Differs names the kinds of differences that a control must show. It is empty in other scenarios.
@@ -38,7 +40,7 @@ type Step struct {
 const ConfigurationFile = "configuration.xml"
 
 var stepForm = regexp.MustCompile(
-	`^(\$ .+|crash [\w:]+|fail [\w:]+ [a-z_]+ (\d+|hang)( n\d)?|(poweroff|cut|shutdown|boot) n\d|boot|fencing slow)$`)
+	`^(\$ .+|crash [\w:]+|fail [\w:]+ [a-z_]+ (\d+|hang)( n\d)?|(poweroff|cut|freeze|shutdown|boot) n\d|boot|fencing slow)$`)
 
 // Parse reads a scenario.
 func Parse(name, text string) (*Scenario, error) {
@@ -72,6 +74,8 @@ func (s *Scenario) parseLine(line string) error {
 			return errors.New("a scenario has 2 or 3 nodes")
 		}
 		s.Nodes = int(rest[0] - '0')
+	case line == "remote":
+		s.Remotes = 1
 	case verb == "differs":
 		for _, kind := range strings.Fields(rest) {
 			s.Differs = append(s.Differs, Kind(kind))
@@ -92,7 +96,7 @@ func (s *Scenario) parseStep(line string) error {
 		step.Args = strings.Fields(rest)
 	}
 	namesNode := verb == "fail" && len(step.Args) == 4 ||
-		len(step.Args) == 1 && slices.Contains([]string{"poweroff", "cut", "shutdown", "boot"}, verb)
+		len(step.Args) == 1 && slices.Contains([]string{"poweroff", "cut", "freeze", "shutdown", "boot"}, verb)
 	if namesNode && !slices.Contains(s.nodeNames(), step.Args[len(step.Args)-1]) {
 		return fmt.Errorf("%q names a machine that the scenario does not have", line)
 	}
@@ -100,7 +104,7 @@ func (s *Scenario) parseStep(line string) error {
 	return nil
 }
 
-func (s *Scenario) nodeNames() []string { return []string{"n1", "n2", "n3"}[:s.Nodes] }
+func (s *Scenario) nodeNames() []string { return []string{"n1", "n2", "n3", "n4"}[:s.Nodes+s.Remotes] }
 
 //go:embed scenarios/*.txt
 var written embed.FS

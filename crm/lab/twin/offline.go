@@ -1,0 +1,64 @@
+package twin
+
+import (
+	"math"
+	"slices"
+	"strings"
+)
+
+// This file matches the intended differences that follow from a node that has left or is missing.
+
+// offline reports whether both stacks show a node as offline.
+func (p *stepPair) offline(node string) bool {
+	has := func(o *Outcome) bool {
+		return slices.ContainsFunc(o.Status, func(fact string) bool { return strings.HasPrefix(fact, "node "+node+" offline") })
+	}
+	return has(p.theirs) && has(p.ours)
+}
+
+// leftRunning matches the status of a resource on a node that has stopped in maintenance: Quorate shows a service that
+// does run there, and not the fence device.
+func leftRunning(p *stepPair, d Difference) bool {
+	if d.Kind != KindStatus {
+		return false
+	}
+	if node, found := strings.CutPrefix(d.Theirs, "resource power Started "); found {
+		return d.Ours == "resource power Stopped" && p.offline(node)
+	}
+	words := strings.Fields(d.Ours)
+	if len(words) < 4 || words[0] != "resource" || strings.Contains(d.Ours, ";") {
+		return false
+	}
+	resource, node, role := words[1], words[len(words)-1], "started"
+	if words[2] == "Promoted" {
+		role = "promoted"
+	}
+	return p.offline(node) && slices.Contains(p.ours.Services, resource+" "+role+" "+node) &&
+		(d.Theirs == "" || d.Theirs == "resource "+resource+" Stopped")
+}
+
+// probedAfterMigration matches one probe of a service that had come to its node by a live migration, in a step in which
+// the history of another node is forgotten.
+func probedAfterMigration(p *stepPair, d Difference) bool {
+	resource, node, _ := strings.Cut(d.Subject, " on ")
+	last := p.lastCall(resource, node, 0, "start", "stop", "migrate_from", "probe")
+	forgets := slices.Contains([]string{"shutdown", "poweroff", "cut"}, p.scenario.Steps[p.step].Verb) ||
+		strings.Contains(p.ours.Step, "--refresh") || len(fenced(p.ours)) > 0
+	return d.Kind == KindCalls && forgets && last != nil && last.Operation == "migrate_from" && d.Ours == strings.TrimSpace("probe "+d.Theirs)
+}
+
+// startedBeforeFencing matches a step that restores the quorum, after which the same services run in the same roles, and
+// each that is on another node than under Pacemaker was started before the missing node was fenced.
+func startedBeforeFencing(p *stepPair, d Difference) bool {
+	at := slices.IndexFunc(p.ours.Calls, func(c Call) bool { return c.fences() })
+	moved := without(p.ours.Services, p.theirs.Services)
+	if at < 0 || p.step == 0 || p.earlier[p.step-1].Quorate || len(moved) == 0 || !slices.Equal(roles(p.theirs), roles(p.ours)) {
+		return false
+	}
+	late := func(service string) bool {
+		words := strings.Fields(service)
+		start := p.lastCall(words[0], words[2], math.MaxInt, "start")
+		return start == nil || start.Begin > p.ours.Calls[at].Begin
+	}
+	return !slices.ContainsFunc(moved, late) && followsFromPlacement(d)
+}
