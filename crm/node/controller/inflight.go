@@ -206,7 +206,12 @@ func hashOf(task, resource, node string, a *transition.Action) uint64 {
 			}
 		}
 	}
-	return h.Sum64()
+	// These hashes are added up. Those of FNV differ by the same few amounts where texts differ near their end, so that two
+	// actions on n1 could have the sum of the same two on n2. The last step of SplitMix64 spreads each difference.
+	x := h.Sum64()
+	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
+	x = (x ^ x>>27) * 0x94d049bb133111eb
+	return x ^ x>>31
 }
 
 // notified reports whether other instances are notified of the operation.
