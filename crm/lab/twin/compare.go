@@ -306,9 +306,11 @@ func (p *stepPair) related(first, then *Call) bool {
 		return rises(then)
 	case first.Resource != then.Resource:
 		name := func(c *Call) string { return strings.Split(c.Resource, ":")[0] }
+		if first.Operation == "stop" {
+			return falls(then) && p.scenario.ordered[[2]string{name(then), name(first)}]
+		}
 		return p.scenario.ordered[[2]string{name(first), name(then)}] &&
-			(first.Operation == "start" && then.Operation == "start" || first.Operation == "promote" && rises(then) ||
-				first.Operation == "stop" && falls(then))
+			(first.Operation == "start" && then.Operation == "start" || first.Operation == "promote" && rises(then))
 	case first.Operation == "probe":
 		return rises(then)
 	}

@@ -64,7 +64,7 @@ func orderedPairs(config *cib.Configuration) map[[2]string]bool {
 	join := func(first, then []string) {
 		for _, a := range first {
 			for _, b := range then {
-				pairs[[2]string{a, b}], pairs[[2]string{b, a}] = true, true
+				pairs[[2]string{a, b}] = true
 			}
 		}
 	}

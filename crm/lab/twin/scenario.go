@@ -24,7 +24,7 @@ type Scenario struct {
 	Differs []Kind
 
 	statements string
-	ordered    map[[2]string]bool // pairs of primitives with an order between them, in both directions
+	ordered    map[[2]string]bool // pairs of primitives of which the first starts before the second
 	migrates   map[string]bool    // primitives with allow-migrate
 }
 
