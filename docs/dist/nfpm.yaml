@@ -18,6 +18,7 @@ contents:
 overrides:
   deb:
     depends: ["quorate-core (>= @DEB_VERSION@)"]
+    recommends: [pacemaker-resource-agents]
     provides: ["pacemaker (= @PACEMAKER@)", "pacemaker-cli-utils (= @PACEMAKER@)", "corosync (= 3.1.7)"]
     conflicts: [corosync, crmsh, pacemaker, pacemaker-cli-utils]
   rpm:
