@@ -41,7 +41,7 @@ func (o *cibadminOptions) changeFile(path string, given *xmltree.Element, where 
 		}
 		return err
 	}
-	return unopened(file.Rewrite(func(text []byte) ([]byte, error) { return changeText(text, edit, countChange) }), false)
+	return unopened(file.Rewrite(func(text []byte) ([]byte, error) { return changeText(text, o.withoutNewTypos(edit), countChange) }), false)
 }
 
 // sectionParent names the section that holds another.

@@ -37,19 +37,21 @@ func (o *cibadminOptions) changeLive(f *frame, given *xmltree.Element, path *xml
 		if err := checkVersion(c.version(), given); err != nil {
 			return err
 		}
-		return c.changeTree("cibadmin --patch", func(root *xmltree.Element) error { return applyPatch(root, given, statusPath) })
+		patch := func(root *xmltree.Element) error { return applyPatch(root, given, statusPath) }
+		return c.changeTree("cibadmin --patch", o.withoutNewTypos(patch))
 	}
 	var epoch int64
-	if err := c.changeTree("cibadmin --"+o.what, func(root *xmltree.Element) error {
+	if err := c.changeTree("cibadmin --"+o.what, o.withoutNewTypos(func(root *xmltree.Element) error {
 		err := o.change(root, given, path)
 		epoch, _ = strconv.ParseInt(attrOf(root, "admin_epoch"), 10, 64) // what is no number raises nothing
 		return err
-	}); err != nil {
+	})); err != nil {
 		return err
 	}
 	// A saved document that replaces the present one has the status and version of its day, and means neither.
 	if o.what != "erase" && o.what != "replace" && o.meansStatus(c, given, path) {
-		fmt.Fprintln(f.io.Err, `cibadmin: the status was not changed: the cluster alone writes it. See attrd_updater, "crm resource cleanup" and "crm node clearstate"`)
+		return coded(exitUnimplemented,
+			`the status was not changed: the cluster alone writes it. See attrd_updater, "crm resource cleanup" and "crm node clearstate"`)
 	}
 	if o.what != "modify" || epoch <= c.doc.Head.AdminEpoch {
 		return nil

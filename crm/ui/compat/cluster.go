@@ -25,7 +25,7 @@ var askTimeout = 30 * time.Second
 
 var (
 	errNeedsCluster = errors.New("this needs a running cluster, and CIB_file is set")
-	errNotSet       = errors.New("no such attribute, option or node")
+	errNotSet       = errors.New("not found")
 )
 
 // cluster is what a tool works on: the running cluster, or the file that CIB_file names.

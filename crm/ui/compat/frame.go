@@ -70,8 +70,11 @@ func (f *frame) parse(args []string, options []option) (rest []string, code int,
 			options = append(options, o)
 		}
 	}
-	rest, err := parse(args, options)
+	var empty error
+	rest, err := parse(args, refuseEmpty(f.name, options, &empty))
 	switch {
+	case empty != nil:
+		return nil, f.failed(empty), true
 	case err != nil:
 		return nil, f.fail(exitUsage, "%v; see %s --help", err, f.name), true
 	case help:

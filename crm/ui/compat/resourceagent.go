@@ -70,6 +70,9 @@ func (o *resourceOptions) runAgent(c *cluster, r *model.Resource) error {
 	reply, err := c.client.Run(ctx, req)
 	var refused *client.Error
 	if errors.As(err, &refused) {
+		if refused.Reply.Hint != "" {
+			err = fmt.Errorf("%w; %s", err, refused.Reply.Hint)
+		}
 		return coded(exitUnsafe, "%w", err)
 	}
 	if err != nil {

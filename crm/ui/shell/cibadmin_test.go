@@ -97,7 +97,8 @@ func TestCibadmin_BesideTheConfiguration(t *testing.T) {
 	}
 	run, _ := compat.Lookup("cibadmin")
 	var said bytes.Buffer
-	if run(compat.IO{Out: &said, Err: &said}, []string{"--delete", "--xpath", "//node_state"}); !strings.Contains(said.String(), "status was not changed") {
-		t.Errorf("deleting the state of a node says %q", said.String())
+	code := run(compat.IO{Out: &said, Err: &said}, []string{"--delete", "--xpath", "//node_state"})
+	if code != 3 || !strings.Contains(said.String(), "status was not changed") {
+		t.Errorf("deleting the state of a node ends with %d and says %q", code, said.String())
 	}
 }

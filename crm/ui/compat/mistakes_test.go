@@ -1,0 +1,59 @@
+package compat
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// An empty name and mistyped XML are refused with their cause, and leave the file as it was.
+func TestTools_RefuseMistakes(t *testing.T) {
+	original, err := os.ReadFile("testdata/sessions/shop.xml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "cib.xml")
+	t.Setenv("CIB_file", file)
+	create := func(section, xml string) string { return "cibadmin|-C|-o|" + section + "|-X|" + xml }
+	const misplaced = `<rsc_location id="l" rsc="mail" node="ant" score="1"/>`
+	for _, row := range []struct {
+		command string // its words are separated by "|"
+		code    int
+		cause   string
+	}{
+		{"crm_resource|-r|mail|-d|", exitNoSuch, "is empty"},
+		{"crm_resource|-r|mail|-m|-p||-v|x", exitNoSuch, "is empty"},
+		{"crm_resource|-r|mail|-B|-N|", exitNoSuch, "is empty"},
+		{"crm_resource|--resource=|-C", exitNoSuch, "is empty"},
+		{"crm_resource|-r|mail|-B|-N|ant|-u|", exitUsage, "is empty"},
+		{"crm_attribute|-N||-n|maintenance-mode|-v|true", exitNoSuch, "is empty"},
+		{"crm_attribute|-N|ant|-n||-D", exitNoSuch, "is empty"},
+		{"crm_standby|-N||-v|on", exitNoSuch, "is empty"},
+		{"crm_ticket|-t|a|-D|", exitNoSuch, "is empty"},
+		{"cibadmin|-Q|-A|", exitNoSuch, "is empty"},
+		{create("resources", misplaced), exitConfig, "holds only"},
+		{create("constraints", strings.Replace(misplaced, "location", "locaton", 1)), exitConfig, "holds only"},
+		{create("constraints", strings.Replace(misplaced, "score", "scor", 1)), exitConfig, "did you mean score"},
+		{create("constraints", strings.Replace(misplaced, `"1"`, `""`, 1)), exitConfig, "no score"},
+		{create("constraints", `<rsc_order id="o" first="mail" then="mail" symetrical="false"/>`), exitConfig, "symmetrical"},
+		{create("resources", `<primitive id="p" class="lsb" type="p"><operations><op id="o" name="stop" interval="0" on-fail="blok"/>`+
+			`</operations></primitive>`), exitConfig, "is none of"},
+		{create("constraints", misplaced), exitOK, ""},
+		{create("constraints", strings.Replace(misplaced, "id=", `of-a-newer-schema="1" id=`, 1)), exitOK, ""},
+	} {
+		if err := os.WriteFile(file, original, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		words := strings.Split(row.command, "|")
+		run, _ := Lookup(words[0])
+		var said bytes.Buffer
+		if code := run(IO{Out: &said, Err: &said}, words[1:]); code != row.code || !strings.Contains(said.String(), row.cause) {
+			t.Errorf("%q ends with %d and %q, want %d and %q", words, code, said.String(), row.code, row.cause)
+		}
+		if now, _ := os.ReadFile(file); bytes.Equal(now, original) == (row.code == exitOK) {
+			t.Errorf("%q: the file is unchanged: %v", words, row.code == exitOK)
+		}
+	}
+}
