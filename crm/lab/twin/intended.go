@@ -55,6 +55,7 @@ var intended = []struct {
 	}},
 	{"a fence device stays started", deviceStaysStarted},
 	{"what a stopped node has left running", leftRunning},
+	{"no promotion before the probes", promotedTwice},
 	{"a probe after a live migration", probedAfterMigration},
 	{"starts when the quorum is back", startedBeforeFencing},
 	{"variables on a remote node", variablesOnRemote},

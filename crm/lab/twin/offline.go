@@ -16,14 +16,38 @@ func (p *stepPair) offline(node string) bool {
 	return has(p.theirs) && has(p.ours)
 }
 
+// hasLeftServices reports whether a service runs on a node that is offline.
+func hasLeftServices(o *Outcome) bool {
+	return slices.ContainsFunc(o.Services, func(service string) bool {
+		offline := "node " + service[strings.LastIndexByte(service, ' ')+1:] + " offline"
+		return slices.ContainsFunc(o.Status, func(fact string) bool { return strings.HasPrefix(fact, offline) })
+	})
+}
+
+// promotedTwice matches a promotion that Pacemaker begins before a node that joins has answered its probe, and takes back
+// since that node has the promoted instance.
+func promotedTwice(p *stepPair, d Difference) bool {
+	resource, node, _ := strings.Cut(d.Subject, " on ")
+	found := slices.ContainsFunc(p.theirs.Calls, func(c Call) bool {
+		return c.Resource == resource && c.Operation == "probe" && c.Result == "8"
+	})
+	changesRole := func(call string) bool { return strings.HasSuffix(call, "promote") || strings.HasSuffix(call, "demote") }
+	return d.Kind == KindCalls && p.scenario.Steps[p.step].Verb == "boot" && found && slices.Equal(p.theirs.Services, p.ours.Services) &&
+		p.lastCall(resource, node, math.MaxInt, "promote") == p.lastCall(resource, node, 0, "promote") && addsOnly(d.Ours, d.Theirs, changesRole)
+}
+
 // leftRunning matches the status of a resource on a node that has stopped in maintenance: Quorate shows a service that
 // does run there, and not the fence device.
 func leftRunning(p *stepPair, d Difference) bool {
+	if d.Kind == KindCalls && strings.HasPrefix(d.Subject, fenceAgentName) && d.Theirs+d.Ours == "monitor" {
+		// The device starts elsewhere when the node stops, and under Pacemaker when it is back.
+		return hasLeftServices(p.ours) && d.Ours != "" || p.step > 0 && hasLeftServices(&p.earlier[p.step-1]) && d.Theirs != ""
+	}
 	if d.Kind != KindStatus {
 		return false
 	}
 	if node, found := strings.CutPrefix(d.Theirs, "resource power Started "); found {
-		return d.Ours == "resource power Stopped" && p.offline(node)
+		return p.offline(node) && !strings.HasSuffix(d.Ours, node)
 	}
 	words := strings.Fields(d.Ours)
 	if len(words) < 4 || words[0] != "resource" || strings.Contains(d.Ours, ";") {

@@ -190,7 +190,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		if w.reliesOnHearsay(a) || w.awaitsOrphan(a) {
 			return transition.Deferred
 		}
-		if (a.Task == "promote" || recurring(a) && l.sentAway(a)) && p.Undone(func(b *transition.Action) bool { return probesOther(b, a) }) {
+		if (promotes(a) || recurring(a) && l.sentAway(a)) && p.Undone(func(b *transition.Action) bool { return probesOther(b, a) }) {
 			return w.deferAction(a, WaitsForOperation, "it is not known yet whether it is active, or promoted, on another node", "the other nodes have answered")
 		}
 		pending, why := l.pending(a)
@@ -378,6 +378,16 @@ func (l *Leader) family(resource string) string {
 		l.relations = relate(&l.state.Document.Config)
 	}
 	return l.relations.family(resource)
+}
+
+// promotes reports whether an action is a promotion or the notification before one, on which agents already change their replication.
+func promotes(a *transition.Action) bool {
+	if a.Task != "notify" {
+		return a.Task == "promote"
+	}
+	when, _ := a.Attr("CRM_meta_notify_type")
+	operation, _ := a.Attr("CRM_meta_notify_operation")
+	return when == "pre" && operation == "promote"
 }
 
 // probesOther reports whether b asks another node whether an instance of the resource that a promotes runs there: it may be the
