@@ -145,3 +145,29 @@ func TestIntended_AreThoseOfTheManual(t *testing.T) {
 		t.Errorf("docs/fidelity.md lists\n%s\nwant\n%s", strings.Join(listed, "\n"), strings.Join(known, "\n"))
 	}
 }
+
+// A service on a node that is offline is intended in the status only if it does run there.
+func TestCompare_LeftRunning(t *testing.T) {
+	t.Parallel()
+	for node, want := range map[string]bool{"n1": true, "n2": false} {
+		theirs, ours := run(), run()
+		theirs[1].Services = []string{"db started " + node}
+		ours[1].Services = theirs[1].Services
+		ours[1].Status = append(ours[1].Status, "resource db Started n1")
+		if got := len(Compare(mustParse(t, failover), []Recording{theirs}, ours).Unexplained()) == 0; got != want {
+			t.Errorf("with db on %s, its status on n1 is intended: %v", node, got)
+		}
+	}
+}
+
+// What is intended on a remote node is a difference on a member.
+func TestCompare_VariablesOnARemoteNode(t *testing.T) {
+	t.Parallel()
+	for head, want := range map[string]bool{"nodes 2\nremote\n": true, "nodes 3\n": false} {
+		ours := run()
+		ours[1].Calls[3].Environment["HA_debug"] = "0" // on n3
+		if got := len(Compare(mustParse(t, head+failover), []Recording{run()}, ours).Unexplained()) == 0; got != want {
+			t.Errorf("with %q the variable is intended: %v", head, got)
+		}
+	}
+}
