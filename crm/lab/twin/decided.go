@@ -34,13 +34,27 @@ func followsFromPlacement(d Difference) bool {
 	return slices.Contains([]Kind{KindPlacement, KindCalls, KindMonitors, KindStatus}, d.Kind)
 }
 
+// besideVersion2 reports whether the agents of this step were called by Pacemaker 2.
+func (p *stepPair) besideVersion2() bool {
+	return slices.ContainsFunc(p.theirs.Calls, func(c Call) bool { return c.Environment["PCMK_mcp"] != "" })
+}
+
+// stoppedWithItsGroup matches a step beside Pacemaker 2.1 after which that runs app although the group does not run with
+// which a generated scenario colocates it, and all else is the same.
+func stoppedWithItsGroup(p *stepPair, d Difference) bool {
+	more := without(p.theirs.Services, p.ours.Services)
+	groupRuns := slices.ContainsFunc(p.theirs.Services, func(service string) bool { return strings.HasPrefix(service, "disk ") })
+	return p.besideVersion2() && strings.Contains(p.scenario.Text, "inf: app site\n") && !groupRuns && followsFromPlacement(d) &&
+		len(more) == 1 && strings.HasPrefix(more[0], "app ") && len(p.theirs.Services) == len(p.ours.Services)+1 &&
+		strings.Contains(d.Subject+d.Theirs, "app ")
+}
+
 var optionalWithClone = regexp.MustCompile(`(?m)^colocation \S+ \d+: \S+ (dbs:Promoted|caches)$`)
 
 // placedAsByVersion3 matches a step beside Pacemaker 2.1 after which the same services run in the same roles, but on other
 // nodes, if a generated scenario has an optional colocation with its clone.
 func placedAsByVersion3(p *stepPair, d Difference) bool {
-	version2 := slices.ContainsFunc(p.theirs.Calls, func(c Call) bool { return c.Environment["PCMK_mcp"] != "" })
-	return version2 && optionalWithClone.MatchString(p.scenario.Text) && !slices.Equal(p.theirs.Services, p.ours.Services) &&
+	return p.besideVersion2() && optionalWithClone.MatchString(p.scenario.Text) && !slices.Equal(p.theirs.Services, p.ours.Services) &&
 		slices.Equal(roles(p.theirs), roles(p.ours)) && followsFromPlacement(d)
 }
 

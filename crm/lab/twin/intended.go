@@ -49,6 +49,7 @@ var intended = []struct {
 	{"the stop of a deleted resource", stopOfDeleted},
 	{"a restart stays on its node", restartInPlace},
 	{"an optional colocation with a clone", placedAsByVersion3},
+	{"a colocation with a group that cannot start", stoppedWithItsGroup},
 	{"a decision after each transition", decidedAgainAtOnce},
 	{"alarms", func(_ *stepPair, d Difference) bool {
 		return d.Kind == KindStatus && d.Theirs == "" && strings.HasPrefix(d.Ours, "attribute anomaly-")

@@ -444,7 +444,7 @@ func TestLeader_AnnouncementOfAPromotionWaitsForProbes(t *testing.T) {
 	t.Parallel()
 	b := newBench(t, "n1", "n2")
 	notify := op(1, "a_notify_0 n1")
-	notify.Action.Attributes = []transition.Attr{{Name: "CRM_meta_notify_type", Value: "pre"}, {Name: "CRM_meta_notify_operation", Value: "promote"}}
+	notify.Action.Attributes = []transition.Attr{{Name: "CRM_meta_notify_operation", Value: "promote"}, {Name: "CRM_meta_notify_type", Value: "pre"}}
 	b.graph = graph(notify, op(2, "a_promote_0 n1", 0), op(3, "a_monitor_0 n2"))
 	b.graph.Synapses[2].Action.Attributes = []transition.Attr{{Name: "CRM_meta_op_target_rc", Value: "7"}}
 	b.expect("while n2 is probed", b.settle(), "a_monitor_0 n2")

@@ -36,7 +36,7 @@ func TestAttributeTools(t *testing.T) {
 		{"crm_attribute -N n1 -n rack -G", 0, "scope=nodes  name=rack value=b\n", ""},
 		{"crm_attribute -N n1 -n rack -Gq -l forever", 0, "b\n", ""},
 		{"crm_attribute --node=n1 --name=rack --query --quiet", 0, "b\n", ""},
-		{"crm_attribute -V -N n1 -n nope -G", 105, "", "nope: no such"},
+		{"crm_attribute -V -N n1 -n nope -G", 105, "", "nope: not found"},
 		{"crm_attribute -N n1 -n nope -G -d fallback", 0, "scope=nodes  name=nope value=fallback\n", ""},
 		{"crm_attribute -V -N n9 -n rack -G", 105, "", "node n9"},
 		{"crm_attribute -V -N n2 -n rack -G", 105, "", "rack"},
