@@ -47,7 +47,7 @@ func proposals(t *testing.T) chan command.Entry {
 			json.NewEncoder(w).Encode(api.Error{Code: api.CodeUnknown, Message: "may still take effect"})
 		} else if e.Attributes[0].Name == "silent" {
 			<-r.Context().Done()
-		} else if e.Attributes[0].Node != "n1" {
+		} else if node := e.Attributes[0].Node; node != "n1" && node != "host" {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 			json.NewEncoder(w).Encode(api.Error{Code: api.CodeRefused, Message: "no such node"})
 		}
