@@ -38,6 +38,7 @@ var intended = []struct {
 	{"the monitor after on-fail=demote", monitorAfterDemote},
 	{"lists of a transition that continues", sameInstancesNow},
 	{"notifications after a fencing", notifiedAfterFencing},
+	{"a notification during a fencing", announcedAgainWhileFencing},
 	{"without quorum", withoutQuorum},
 	{"lists without quorum", listsWithoutQuorum},
 	{"probes for a live migration", probesForArrival},

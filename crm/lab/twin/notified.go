@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"math"
 	"slices"
 	"strings"
 )
@@ -67,4 +68,13 @@ func notifiedAfterFencing(p *stepPair, d Difference) bool {
 		return slices.Contains([]string{"notify-pre-demote", "notify-post-demote", "notify-pre-stop", "notify-post-stop"}, call)
 	}
 	return d.Kind == KindCalls && wasOnline && len(fenced(p.ours)) > 0 && addsOnly(d.Theirs, d.Ours, afterFencing)
+}
+
+// announcedAgainWhileFencing matches a second notification of a stop that has come while a fence agent ran.
+func announcedAgainWhileFencing(p *stepPair, d Difference) bool {
+	const announcement = "notify-pre-stop"
+	resource, node, _ := strings.Cut(d.Subject, " on ")
+	last := p.lastCall(resource, node, math.MaxInt, announcement)
+	return d.Kind == KindCalls && last != nil && d.Ours == strings.Replace(d.Theirs, announcement, announcement+" "+announcement, 1) &&
+		slices.ContainsFunc(p.ours.Calls, func(c Call) bool { return c.fences() && c.Begin < last.Begin && last.Begin < c.End })
 }
