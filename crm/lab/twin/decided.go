@@ -14,11 +14,30 @@ func changing(c Call) bool {
 }
 
 // restartedWhileProbing matches a cleanup or refresh in which Quorate has left all services as they were, while Pacemaker
-// has stopped some and brought them back to the same place.
+// has stopped some and started them again.
 func restartedWhileProbing(p *stepPair, d Difference) bool {
 	forgets := strings.Contains(p.ours.Step, "--cleanup") || strings.Contains(p.ours.Step, "--refresh")
-	return d.Kind == KindCalls && forgets && !slices.ContainsFunc(p.ours.Calls, changing) && slices.ContainsFunc(p.theirs.Calls, changing) &&
-		slices.Equal(p.theirs.Services, p.ours.Services) && addsOnly(d.Ours, d.Theirs, func(call string) bool { return !strings.Contains(call, "=") })
+	if !forgets || slices.ContainsFunc(p.ours.Calls, changing) || !slices.ContainsFunc(p.theirs.Calls, changing) {
+		return false
+	}
+	if d.Kind == KindCalls {
+		return slices.Equal(roles(p.theirs), roles(p.ours)) && addsOnly(d.Ours, d.Theirs, func(call string) bool { return !strings.Contains(call, "=") })
+	}
+	// A service that Pacemaker has stopped for a probe which then found its resource active has lost its stickiness.
+	found := slices.ContainsFunc(p.theirs.Calls, func(c Call) bool { return c.Operation == "probe" && c.Result == "0" })
+	return found && followsFromPlacement(d) && slices.Equal(roles(p.theirs), roles(p.ours)) && !slices.Equal(p.theirs.Services, p.ours.Services)
+}
+
+// failurePassed matches a recovery that Quorate has only announced, since the monitor that had failed succeeded next.
+func failurePassed(p *stepPair, d Difference) bool {
+	resource, _, _ := strings.Cut(d.Subject, " on ")
+	own := slices.DeleteFunc(slices.Clone(p.ours.Calls), func(c Call) bool { return c.Resource != resource })
+	at := slices.IndexFunc(own, func(c Call) bool { return strings.HasPrefix(c.Operation, "monitor-") && !c.routine() })
+	if d.Kind != KindCalls || at < 0 || slices.ContainsFunc(own, changing) || !slices.Equal(p.theirs.Services, p.ours.Services) {
+		return false
+	}
+	passed := slices.ContainsFunc(own[at:], func(c Call) bool { return c.routine() && c.Node == own[at].Node && c.Operation == own[at].Operation })
+	return passed && strings.Contains(d.Ours, "notify-pre-") && strings.HasPrefix(d.Theirs, d.Ours+" ")
 }
 
 // roles lists the services that are active with their roles, without their nodes.

@@ -34,6 +34,7 @@ var intended = []struct {
 	{"cleanup probes what a probe found", cleanupProbes},
 	{"a monitor outlasts a cleanup", monitorOutlastsCleanup},
 	{"nothing stops for a cleanup", restartedWhileProbing},
+	{"a failure that passes", failurePassed},
 	{"no probes when another node joins", probedAgainAtJoin},
 	{"the monitor after on-fail=demote", monitorAfterDemote},
 	{"lists of a transition that continues", sameInstancesNow},

@@ -452,6 +452,20 @@ func TestLeader_AnnouncementOfAPromotionWaitsForProbes(t *testing.T) {
 	b.expect("when it is not there", b.settle(), "a_notify_0 n1")
 }
 
+// The probe of a related resource may make a demote needless. An agent that had heard of it would stay read-only.
+func TestLeader_AnnouncementOfADemoteWaitsForProbes(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "n1")
+	b.order("disk", "a")
+	notify := op(1, "a_notify_0 n1")
+	notify.Action.Attributes = []transition.Attr{{Name: "CRM_meta_notify_operation", Value: "demote"}, {Name: "CRM_meta_notify_type", Value: "pre"}}
+	b.graph = graph(notify, op(2, "a_demote_0 n1", 0), op(3, "disk_monitor_0 n1"))
+	b.graph.Synapses[2].Action.Attributes = []transition.Attr{{Name: "CRM_meta_op_target_rc", Value: "7"}}
+	b.expect("while disk is probed", b.settle(), "disk_monitor_0 n1")
+	b.finish("disk_monitor_0", 7)
+	b.expect("when it is not there", b.settle(), "a_notify_0 n1")
+}
+
 // Results wait for others where a node has much to do, but not what failed.
 func TestMember_Unsent(t *testing.T) {
 	t.Parallel()

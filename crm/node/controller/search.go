@@ -26,7 +26,7 @@ type search struct {
 
 // holds lists the probes that a takes something away without waiting for.
 func (s *search) holds(a *transition.Action) (on []command.Pending) {
-	if a.Resource == nil || a.Task != "stop" && a.Task != "demote" && a.Task != "migrate_to" {
+	if task := leadsTo(a); a.Resource == nil || task != "stop" && task != "demote" && task != "migrate_to" {
 		return nil
 	}
 	if !s.begun {
@@ -40,6 +40,9 @@ func (s *search) holds(a *transition.Action) (on []command.Pending) {
 		if familyName(q.Resource) != name {
 			on = append(on, q)
 		}
+	}
+	if a.Task == "notify" {
+		return on // it may be about a lost node, whose recovery waits for nothing that is not related
 	}
 	if until := l.searchedAt + searchPause; len(on) == 0 && l.now < until && !s.failed(family) {
 		on = s.all

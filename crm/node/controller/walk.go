@@ -190,7 +190,7 @@ func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[comman
 		if w.reliesOnHearsay(a) || w.awaitsOrphan(a) {
 			return transition.Deferred
 		}
-		if (promotes(a) || recurring(a) && l.sentAway(a)) && p.Undone(func(b *transition.Action) bool { return probesOther(b, a) }) {
+		if (leadsTo(a) == "promote" || recurring(a) && l.sentAway(a)) && p.Undone(func(b *transition.Action) bool { return probesOther(b, a) }) {
 			return w.deferAction(a, WaitsForOperation, "it is not known yet whether it is active, or promoted, on another node", "the other nodes have answered")
 		}
 		pending, why := l.pending(a)
@@ -380,14 +380,15 @@ func (l *Leader) family(resource string) string {
 	return l.relations.family(resource)
 }
 
-// promotes reports whether an action is a promotion or the notification before one, on which agents already change their replication.
-func promotes(a *transition.Action) bool {
-	if a.Task != "notify" {
-		return a.Task == "promote"
+// leadsTo is the operation of an action, or the one that it announces: agents already change their replication when they hear of it.
+func leadsTo(a *transition.Action) string {
+	if a.Task == "notify" {
+		if when, _ := a.Attr("CRM_meta_notify_type"); when == "pre" {
+			operation, _ := a.Attr("CRM_meta_notify_operation")
+			return operation
+		}
 	}
-	when, _ := a.Attr("CRM_meta_notify_type")
-	operation, _ := a.Attr("CRM_meta_notify_operation")
-	return when == "pre" && operation == "promote"
+	return a.Task
 }
 
 // probesOther reports whether b asks another node whether an instance of the resource that a promotes runs there: it may be the
