@@ -28,16 +28,22 @@ func restartedWhileProbing(p *stepPair, d Difference) bool {
 	return found && followsFromPlacement(d) && slices.Equal(roles(p.theirs), roles(p.ours)) && !slices.Equal(p.theirs.Services, p.ours.Services)
 }
 
-// failurePassed matches a recovery that Quorate has only announced, since the monitor that had failed succeeded next.
+// failurePassed matches a recovery that one of the stacks has begun, with a notification or the stop of a dependent, and
+// has given up since the monitor that had failed succeeded next.
 func failurePassed(p *stepPair, d Difference) bool {
 	resource, _, _ := strings.Cut(d.Subject, " on ")
-	own := slices.DeleteFunc(slices.Clone(p.ours.Calls), func(c Call) bool { return c.Resource != resource })
-	at := slices.IndexFunc(own, func(c Call) bool { return strings.HasPrefix(c.Operation, "monitor-") && !c.routine() })
-	if d.Kind != KindCalls || at < 0 || slices.ContainsFunc(own, changing) || !slices.Equal(p.theirs.Services, p.ours.Services) {
-		return false
+	gaveUp := func(o *Outcome, calls, others string) bool {
+		own := slices.DeleteFunc(slices.Clone(o.Calls), func(c Call) bool { return c.Resource != resource })
+		at := slices.IndexFunc(own, func(c Call) bool { return strings.HasPrefix(c.Operation, "monitor-") && !c.routine() })
+		if at < 0 || slices.ContainsFunc(own, changing) || !strings.HasPrefix(others, calls+" ") {
+			return false
+		}
+		passed := func(c Call) bool { return c.routine() && c.Node == own[at].Node && c.Operation == own[at].Operation }
+		began := func(c Call) bool { return c.Operation == "stop" || strings.HasPrefix(c.Operation, "notify-pre-") }
+		return slices.ContainsFunc(own[at:], passed) && slices.ContainsFunc(o.Calls, began)
 	}
-	passed := slices.ContainsFunc(own[at:], func(c Call) bool { return c.routine() && c.Node == own[at].Node && c.Operation == own[at].Operation })
-	return passed && strings.Contains(d.Ours, "notify-pre-") && strings.HasPrefix(d.Theirs, d.Ours+" ")
+	return d.Kind == KindCalls && slices.Equal(p.theirs.Services, p.ours.Services) &&
+		(gaveUp(p.ours, d.Ours, d.Theirs) || gaveUp(p.theirs, d.Theirs, d.Ours))
 }
 
 // roles lists the services that are active with their roles, without their nodes.
