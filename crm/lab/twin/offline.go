@@ -65,24 +65,33 @@ func leftRunning(p *stepPair, d Difference) bool {
 // the history of another node is forgotten.
 func probedAfterMigration(p *stepPair, d Difference) bool {
 	resource, node, _ := strings.Cut(d.Subject, " on ")
-	last := p.lastCall(resource, node, 0, "start", "stop", "migrate_from", "probe")
+	last := p.lastCall(resource, node, math.MaxInt, "start", "stop", "migrate_from")
 	forgets := slices.Contains([]string{"shutdown", "poweroff", "cut"}, p.scenario.Steps[p.step].Verb) ||
 		strings.Contains(p.ours.Step, "--refresh") || len(fenced(p.ours)) > 0
-	return d.Kind == KindCalls && forgets && last != nil && last.Operation == "migrate_from" && d.Ours == strings.TrimSpace("probe "+d.Theirs)
+	return d.Kind == KindCalls && forgets && last != nil && last.Operation == "migrate_from" && d.Ours == strings.TrimSpace(d.Theirs+" probe")
 }
 
-// startedBeforeFencing matches a step that restores the quorum, after which the same services run in the same roles, and
-// each that is on another node than under Pacemaker was started before the missing node was fenced.
+// startedBeforeFencing matches, in a step that restores the quorum, starts before the fencing of the missing node, of
+// services that did not run there. Those may be on other nodes than under Pacemaker.
 func startedBeforeFencing(p *stepPair, d Difference) bool {
 	at := slices.IndexFunc(p.ours.Calls, func(c Call) bool { return c.fences() })
-	moved := without(p.ours.Services, p.theirs.Services)
-	if at < 0 || p.step == 0 || p.earlier[p.step-1].Quorate || len(moved) == 0 || !slices.Equal(roles(p.theirs), roles(p.ours)) {
+	if at < 0 || p.step == 0 || p.earlier[p.step-1].Quorate || !slices.Equal(roles(p.theirs), roles(p.ours)) {
 		return false
 	}
+	fencing := &p.ours.Calls[at]
+	early := func(resource, node string) bool {
+		start := p.lastCall(resource, node, math.MaxInt, "start")
+		there := p.lastCall(resource, fencing.Node, 0, "start", "migrate_from", "stop")
+		return start != nil && start.Begin < fencing.End && (there == nil || there.Operation == "stop" && there.Result == "0")
+	}
+	if started, isStart := strings.CutPrefix(d.Subject, "start of "); d.Kind == KindOrder && isStart {
+		resource, node, _ := strings.Cut(started, " on ")
+		return d.Theirs == "after "+fencing.String() && early(resource, node)
+	}
+	moved := without(p.ours.Services, p.theirs.Services)
 	late := func(service string) bool {
 		words := strings.Fields(service)
-		start := p.lastCall(words[0], words[2], math.MaxInt, "start")
-		return start == nil || start.Begin > p.ours.Calls[at].Begin
+		return !early(words[0], words[2])
 	}
-	return !slices.ContainsFunc(moved, late) && followsFromPlacement(d)
+	return len(moved) > 0 && !slices.ContainsFunc(moved, late) && followsFromPlacement(d)
 }
