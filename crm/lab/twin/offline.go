@@ -75,7 +75,7 @@ func probedAfterMigration(p *stepPair, d Difference) bool {
 // services that did not run there. Those may be on other nodes than under Pacemaker.
 func startedBeforeFencing(p *stepPair, d Difference) bool {
 	at := slices.IndexFunc(p.ours.Calls, func(c Call) bool { return c.fences() })
-	if at < 0 || p.step == 0 || p.earlier[p.step-1].Quorate || !slices.Equal(roles(p.theirs), roles(p.ours)) {
+	if at < 0 || p.scenario.Steps[p.step].Verb != "boot" || p.earlier[p.step-1].Quorate || !slices.Equal(roles(p.theirs), roles(p.ours)) {
 		return false
 	}
 	fencing := &p.ours.Calls[at]
