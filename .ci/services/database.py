@@ -61,7 +61,8 @@ class Database(scenario.Scenario):
         self.follow(self.guide, self.for_lab, lambda block: manual.nodes_of(lab, block))
         self.client = clients.PostgreSQL(examples.ADDRESS)
         self.client.every = 0.1
-        self.until("the table", lambda: self.client.query("create table rows (n bigint)") is not None)
+        psql = ("psql", "-h", examples.ADDRESS, "-U", "postgres", "-c")
+        self.until("the table", lambda: lab.any().run(*psql, "create table if not exists rows (n bigint)"))
         self.client.start()
 
     def for_lab(self, text: str) -> str:
