@@ -76,7 +76,7 @@ var Codes = []Code{
 	{"node-lost", "A member is not heard any more.", "`crm status` shows whether it was fenced, and where its services are.", []string{"node is "}},
 	{"link-trouble", "A link to a member is dead, slow, or loses packets.", "`crm cluster status` shows each link. Check cable, switch and firewall.", []string{"link is "}},
 	{"operation-failed", "An operation of a resource has failed, was not run, or was broken off.", "`crm explain RESOURCE` says what follows from it; after the repair, `crm resource cleanup RESOURCE`.",
-		[]string{"operation failed", "operation refused", "cancel run", "ended a run", "data of a resource"}},
+		[]string{"operation failed", "operation refused", "cancel run", "ended a run", "data of a resource", "the container ends"}},
 	{"attribute-dropped", "A write to an attribute of this node was accepted while no leader answered, and may not reach the cluster.", "Agents write their attributes again with the next monitor. Repeat a write of your own if it still applies.",
 		[]string{"an attribute write", "attribute backlog"}},
 	{"ticket-expired", "A ticket that was granted with an expiry was not renewed in time, or not since the whole cluster was down.", "Look at the ticket manager, such as booth. Grant it by hand only if no other site holds it.",
