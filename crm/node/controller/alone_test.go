@@ -40,8 +40,9 @@ func TestMember_QuietOnlyWhenNothingRuns(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		rc   int
+		held bool
 		want bool
-	}{{"stopped", 0, true}, {"stop failed", 1, false}} {
+	}{{"stopped", 0, false, true}, {"stop failed", 1, false, false}, {"failed under Pacemaker", 1, true, true}} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			s := twoMembers(t, fmt.Appendf(nil, `<cib validate-with="pacemaker-3.9"><configuration>
@@ -51,6 +52,9 @@ func TestMember_QuietOnlyWhenNothingRuns(t *testing.T) {
 <lrm_resource id="db" class="ocf" provider="t" type="x"><lrm_rsc_op id="db_last_0" operation_key="db_stop_0" operation="stop" interval="0"
  rc-code="%d" op-status="%d" call-id="2" transition-key="1:1:0:x" transition-magic="0:%d;1:1:0:x" last-rc-change="1"/></lrm_resource>
 </lrm_resources></lrm></node_state></status></cib>`, c.rc, 4*c.rc, c.rc))
+			if c.held {
+				s.Takeover = &command.Takeover{Phase: command.PhaseRehearsing}
+			}
 			m := NewMember(MemberConfig{Node: "n1", Incarnation: 1, QuorumTimeout: time.Second}, 0)
 			m.Applied(s, true)
 			for now := range time.Duration(5) {

@@ -82,7 +82,8 @@ func (m *Member) stopOwn(a *Answer, wall time.Time) {
 		m.solo.kept = keptRunning(a)
 	}
 	m.walkSolo(wall)
-	m.quiet = m.soloNumber == before && !runs(a.Decision.Cluster, m.cfg.Node)
+	// A held node stops nothing, so it does not stay for a resource that has failed under the other manager.
+	m.quiet = m.soloNumber == before && (m.state.Held() || !runs(a.Decision.Cluster, m.cfg.Node))
 	if m.quiet {
 		m.leftover = m.findLeftover(a)
 	}
