@@ -50,6 +50,7 @@ var Events = []Event{
 	{23, "join-refused", Warning, Login, "a node was not let into the cluster"},
 	{24, "token-issued", Notice, Access, "somebody made a join token"},
 	{25, "recover", Critical, Configuration, "somebody had the cluster continue without a majority"},
+	{26, "connection-refused", Warning, Login, "this remote node has refused a connection whose key is not that of a member"},
 	{30, "change", Notice, Configuration, "somebody changed something: objects, before and after, and why; or was refused, with the reason"},
 	{31, "denied", Warning, Login, "somebody asked for what no role of his allows"},
 	{32, "trace-begin", Notice, Access, "somebody looks at the messages between the nodes"},
