@@ -18,6 +18,8 @@ MEMBERS, OTHER = ("n1", "n2", "n3"), "n4"
 
 ONCE = {"fs": 1, "pg": 1, "vip": 1}
 
+ALARMS = ("(anomaly-fencing-burst)", "(anomaly-flapping-node)")
+
 
 def create(m: Machine) -> None:
     """Makes an empty database on the shared disk."""
@@ -90,8 +92,8 @@ class Database(scenario.Scenario):
         self.crm("-w", "resource", "cleanup")
         status = self.crm("status")
         notices = re.findall(r"^ +\* (?:Warning|Critical): .*", status, re.M)
-        # The cases do fence often enough for that alarm.
-        expect(self.verdict() == "healthy" or notices and all("(anomaly-fencing-burst)" in n for n in notices), status)
+        # The cases do fence and lose the node often enough for these alarms.
+        expect(self.verdict() == "healthy" or notices and all(n.endswith(ALARMS) for n in notices), status)
 
     def gap(self, begin: float) -> float:
         return self.client.gap(begin, time.time())
