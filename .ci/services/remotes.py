@@ -121,10 +121,10 @@ def both_power_off(d: Remote) -> Outcome:
 
 def mistakes(d: Remote) -> Outcome:
     """A wrong token, a node that has not joined and a wrong address hold up no other service, and nobody is fenced."""
+    d.crm("-w", "resource", "stop", OTHER)
     token = d.crm("cluster", "token", "create", "late").strip()
     refusal = d.other.run("sh", "-c", f"! crm cluster join {token} --remote --node late 2>&1")
     says(refusal, "--remote")
-    d.crm("-w", "resource", "stop", OTHER)
     d.crm("resource", "param", OTHER, "set", "server", "10.77.0.9")
     d.crm("resource", "start", OTHER)
     begin = time.time()
