@@ -64,6 +64,9 @@ func (n *State) connectionReports(e *Entry, out *Outcome) {
 			continue
 		case report.Event == ConnectionUp && n.admits(report):
 			n.connectionUp(e, report, opening, out)
+			if slices.Contains(n.Remote(report.Node).Unreached, e.Origin) {
+				n.reachedAgain(report.Node, []string{e.Origin}, out)
+			}
 		case report.Event == ConnectionFailed && (opening != nil || !r.Absent):
 			n.connectionFailed(e, report, opening, out)
 		case report.Event == ConnectionWaits && r != nil && r.Vacant() && !r.Absent:
