@@ -18,7 +18,7 @@ MEMBERS, OTHER = ("n1", "n2", "n3"), "n4"
 
 ONCE = {"fs": 1, "pg": 1, "vip": 1}
 
-ALARMS = ("(anomaly-fencing-burst)", "(anomaly-flapping-node)")
+ALARMS = ("(anomaly-fencing-burst)", "(anomaly-flapping-node)", "(anomaly-flapping-resource)")
 
 
 def create(m: Machine) -> None:
