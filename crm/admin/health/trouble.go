@@ -34,7 +34,7 @@ func (o *Outlook) Troubles() []string {
 func fencingTroubles(s *command.State, c *model.Cluster) (lines []string) {
 	clock := func(t time.Time) string { return t.Format(time.TimeOnly) }
 	for i := range s.Pending {
-		if p := &s.Pending[i]; p.Task == "stonith" && p.FenceOp != "on" {
+		if p := &s.Pending[i]; p.Fences() {
 			lines = append(lines, fmt.Sprintf("Fencing of %s is under way (%s by %s since %s)", p.Target, p.FenceOp, p.Node, clock(time.Unix(p.Since, 0))))
 		}
 	}
