@@ -19,8 +19,12 @@ def cgroups():
 
 
 def children(pid):
-    with open(f"/proc/{pid}/task/{pid}/children") as f:
-        return [int(p) for p in f.read().split()]
+    """The kernel lists a child under the thread that has started it."""
+    found = []
+    for thread in os.listdir(f"/proc/{pid}/task"):
+        with open(f"/proc/{pid}/task/{thread}/children") as f:
+            found += [int(p) for p in f.read().split()]
+    return found
 
 
 class Machine:
