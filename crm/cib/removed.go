@@ -21,4 +21,4 @@ func RemovedOption(operation, option string) string { return "removed-" + operat
 
 // NeverWorked begins the exit reason of a failure that would have a second node fenced for a definition which has not started on any node.
 // Decisions block the resource instead.
-const NeverWorked = "blocked, since it has never started and a node was fenced for it already: "
+const NeverWorked = "blocked without a fencing, since it has never started and has failed like this before: "

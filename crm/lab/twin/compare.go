@@ -300,16 +300,16 @@ func (p *stepPair) compareOrder(matches []match) {
 // related reports whether it is more than chance that one call comes before the other.
 func (p *stepPair) related(first, then *Call) bool {
 	rises := func(c *Call) bool { return c.Operation == "start" || c.Operation == "promote" }
-	falls := func(c *Call) bool { return c.Operation == "stop" || c.Operation == "demote" }
 	switch {
 	case first.fences():
 		return rises(then)
 	case first.Resource != then.Resource:
 		name := func(c *Call) string { return strings.Split(c.Resource, ":")[0] }
 		if first.Operation == "stop" {
-			return falls(then) && p.scenario.ordered[[2]string{name(then), name(first)}]
+			awaited := p.scenario.ordered[[2]string{name(then), name(first)}]
+			return then.Operation == "demote" && awaited != "" || then.Operation == "stop" && awaited == "start"
 		}
-		return p.scenario.ordered[[2]string{name(first), name(then)}] &&
+		return p.scenario.ordered[[2]string{name(first), name(then)}] != "" &&
 			(first.Operation == "start" && then.Operation == "start" || first.Operation == "promote" && rises(then))
 	case first.Operation == "probe":
 		return rises(then)

@@ -115,6 +115,44 @@ func TestCompare_ProbesForALiveMigration(t *testing.T) {
 	}
 }
 
+// An order after a promotion holds back the demote. Pacemaker stops an unpromoted instance beside the dependent service.
+func TestCompare_OrderOfStops(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct {
+		awaited, operation string
+		differs            bool
+	}{{"start", "stop", true}, {"start", "demote", true}, {"promote", "demote", true}, {"promote", "stop", false}} {
+		s := mustParse(t, failover)
+		s.ordered[[2]string{"db", "app"}] = row.awaited
+		stops := func(begin int) Recording {
+			r := run()
+			r[1].Calls = []Call{{Node: "n2", Resource: "app", Operation: "stop", Result: "0", Begin: 1, End: 4},
+				{Node: "n2", Resource: "db", Operation: row.operation, Result: "0", Begin: begin, End: 9}}
+			return r
+		}
+		if found := Compare(s, []Recording{stops(5)}, stops(2)).Unexplained(); len(found) > 0 != row.differs {
+			t.Errorf("%+v: Compare() finds %v", row, found)
+		}
+	}
+}
+
+// The notifications of a restart are intended only together with that restart.
+func TestCompare_ChangeAfterDemote(t *testing.T) {
+	t.Parallel()
+	s := mustParse(t, failover)
+	s.Steps[1].Line = "$ crm_resource -r db -p port -v 2"
+	for _, before := range []string{"demote", "start"} {
+		theirs, ours := run(), run()
+		theirs[0].Calls = []Call{{Node: "n2", Resource: "db", Operation: before, Result: "0"}}
+		ours[0].Calls, theirs[1].Calls = theirs[0].Calls, nil
+		ours[1].Calls = []Call{{Node: "n1", Resource: "db", Operation: "notify-pre-stop", Result: "0"},
+			{Node: "n2", Resource: "db", Operation: "stop", Result: "0"}, {Node: "n2", Resource: "db", Operation: "start", Result: "0"}}
+		if found := Compare(s, []Recording{theirs}, ours).Unexplained(); len(found) != map[string]int{"demote": 0, "start": 2}[before] {
+			t.Errorf("after a %s Compare() finds %v", before, found)
+		}
+	}
+}
+
 func TestSummary_AControlMustDiffer(t *testing.T) {
 	t.Parallel()
 	s, ours := mustParse(t, "differs placement\n"+failover), run()

@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -58,13 +59,16 @@ func (s *Scenario) XML(base string) ([]byte, error) {
 	return cibxml.WriteConfiguration(&doc.Config, cibxml.Options{Plain: true}), nil
 }
 
-// orderedPairs finds the primitives that a group or an order constraint puts one after the other.
-func orderedPairs(config *cib.Configuration) map[[2]string]bool {
-	pairs := map[[2]string]bool{}
-	join := func(first, then []string) {
+// orderedPairs finds the primitives that a group or an order constraint puts one after the other, with the operation of the first for
+// which the second waits. If that is its start and its promotion, it is the start.
+func orderedPairs(config *cib.Configuration) map[[2]string]string {
+	pairs := map[[2]string]string{}
+	join := func(first, then []string, operation string) {
 		for _, a := range first {
 			for _, b := range then {
-				pairs[[2]string{a, b}] = true
+				if pair := [2]string{a, b}; pairs[pair] != "start" {
+					pairs[pair] = operation
+				}
 			}
 		}
 	}
@@ -76,7 +80,7 @@ func orderedPairs(config *cib.Configuration) map[[2]string]bool {
 		}
 		for _, child := range r.Members {
 			walk(child)
-			join(inside[r.ID], inside[child.ID])
+			join(inside[r.ID], inside[child.ID], "start")
 			inside[r.ID] = append(inside[r.ID], inside[child.ID]...)
 		}
 	}
@@ -84,7 +88,7 @@ func orderedPairs(config *cib.Configuration) map[[2]string]bool {
 		walk(r)
 	}
 	for _, c := range config.Constraints {
-		join(inside[c.First], inside[c.Then])
+		join(inside[c.First], inside[c.Then], cmp.Or(c.FirstAction, "start"))
 	}
 	return pairs
 }

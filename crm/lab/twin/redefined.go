@@ -33,15 +33,30 @@ func parametersAsStarted(p *stepPair, d Difference) bool {
 
 const demotedName = "a change after a demote"
 
-// redefinedAfterDemote matches the restart or reload of an instance that was demoted last, which Pacemaker leaves out.
+// redefinedAfterDemote matches the restart or reload of an instance that was demoted last, which Pacemaker leaves out, and the
+// notifications of that restart on the other nodes.
 func redefinedAfterDemote(p *stepPair, d Difference) bool {
 	resource, node, _ := strings.Cut(d.Subject, " on ")
-	last := p.lastCall(resource, node, 0, "start", "stop", "promote", "demote")
-	applies := func(calls string) bool {
-		return slices.ContainsFunc(strings.Fields(calls), func(call string) bool { return call == "start" || call == "reload-agent" })
-	}
 	changed := slices.ContainsFunc(p.scenario.Steps[:p.step+1], func(s Step) bool { return strings.Contains(s.Line, " -r "+resource+" -p ") })
-	return d.Kind == KindCalls && changed && last != nil && last.Operation == "demote" && applies(d.Ours) && !applies(d.Theirs)
+	if d.Kind != KindCalls || !changed {
+		return false
+	}
+	ofRestart := func(call string) bool {
+		return slices.Contains([]string{"notify-pre-stop", "notify-post-stop", "notify-pre-start", "notify-post-start"}, call)
+	}
+	restarts := func(c Call) bool {
+		return c.Resource == resource && c.Operation == "start" && p.appliedAfterDemote(resource, c.Node)
+	}
+	return p.appliedAfterDemote(resource, node) || addsOnly(d.Theirs, d.Ours, ofRestart) && slices.ContainsFunc(p.ours.Calls, restarts)
+}
+
+// appliedAfterDemote reports whether Quorate alone has started or reloaded an instance whose last operation was a demote.
+func (p *stepPair) appliedAfterDemote(resource, node string) bool {
+	applies := func(c Call) bool {
+		return c.Resource == resource && c.Node == node && (c.Operation == "start" || c.Operation == "reload-agent")
+	}
+	last := p.lastCall(resource, node, 0, "start", "stop", "promote", "demote")
+	return last != nil && last.Operation == "demote" && slices.ContainsFunc(p.ours.Calls, applies) && !slices.ContainsFunc(p.theirs.Calls, applies)
 }
 
 // stopOfDeleted matches the timeout that was configured for the stop.

@@ -24,8 +24,8 @@ type Scenario struct {
 	Differs []Kind
 
 	statements string
-	ordered    map[[2]string]bool // pairs of primitives of which the first starts before the second
-	migrates   map[string]bool    // primitives with allow-migrate
+	ordered    map[[2]string]string // see orderedPairs
+	migrates   map[string]bool      // primitives with allow-migrate
 }
 
 // Step is one line of a scenario.
