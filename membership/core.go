@@ -63,6 +63,7 @@ type peer struct {
 	incarnation Incarnation
 	old         []Incarnation // newest last, at most oldIncarnations
 	lastHeard   Instant       // newest heartbeat of it on any link
+	firstHeard  Instant       // first heartbeat of its present process
 	// Another process that is heard in between: heartbeats in a row, by its ascending clock; 0 = none.
 	other      Incarnation
 	otherSent  uint64

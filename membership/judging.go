@@ -56,6 +56,9 @@ func (c *Core) watch(p *peer) {
 	}
 	if p.flags&flagGoodbye == 0 && !c.gone {
 		for _, l := range p.used {
+			if c.arrives(p) && !heard.Has(l) {
+				continue
+			}
 			if a, ok := p.links[l].link.Alarm(c.now); ok {
 				c.emit(LinkChanged{Node: p.id, Link: l, Alarm: a})
 			}
@@ -156,7 +159,7 @@ func (c *Core) judge(p *peer) (State, Cause) {
 			return Cut, HeardElsewhere
 		}
 		return Unknown, NeverHeard
-	case p.flags&flagGoodbye != 0:
+	case p.flags&flagGoodbye != 0, p.state == Left && c.heard(p) == 0 && c.arrives(p):
 		return Left, Goodbye
 	}
 	if c.heard(p) != 0 && p.flags&flagStalled != 0 {
@@ -195,6 +198,12 @@ func (c *Core) judge(p *peer) (State, Cause) {
 		return Suspect, Silence
 	}
 	return Lost, Silence
+}
+
+// arrives reports whether the process of a peer is new. Its first heartbeat does not make a silent link alive, so after a goodbye it gets the
+// dead time to be heard before it is called lost, or a link dead.
+func (c *Core) arrives(p *peer) bool {
+	return p.incarnation != 0 && c.now.Sub(p.firstHeard) < p.cfg.Dead
 }
 
 // overdue reports whether heartbeats of the peer are late on all links on which it is heard.

@@ -160,7 +160,7 @@ func (c *Core) restarted(p *peer, inc Incarnation) {
 			p.links[l].echoOK = false
 		}
 	}
-	p.incarnation, p.other = inc, 0
+	p.incarnation, p.other, p.firstHeard = inc, 0, c.now
 	p.sent, p.flags, p.leader, p.applied, p.boot, p.back = 0, 0, 0, 0, "", false
 	p.twoWay, p.oneWay, p.reset, p.noStream, p.noPart = false, false, false, false, false
 	p.noStreamAt = c.now

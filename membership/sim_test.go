@@ -758,6 +758,33 @@ func TestCore_GoodbyeIsNoLoss(t *testing.T) {
 	w.boot(3)
 	w.run(time.Second)
 	w.wantAll(Reachable)
+	if got := w.changes(0, Lost, Cut); got != nil {
+		t.Errorf("a node that came back was accused: %q", got)
+	}
+	for _, e := range w.log {
+		if _, alarm := e.event.(LinkChanged); alarm && e.at > Instant(4*time.Second) && e.node != 3 {
+			t.Errorf("node %d raises an alarm for the links of a node that came back: %+v", e.node, e.event)
+		}
+	}
+}
+
+// A goodbye does not hold for a later process, also if that was heard only once.
+func TestCore_LostRightAfterItsReturn(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, 4, 3, 1, DefaultTiming)
+	w.run(3 * time.Second)
+	nd := w.node(3)
+	w.input(nd, func() { nd.core.Goodbye(w.local(nd)) })
+	w.run(10 * time.Second)
+	w.boot(3)
+	for m, _ := memberOf(w.node(1).core, 3); m.Incarnation != nd.cfg.Incarnation; m, _ = memberOf(w.node(1).core, 3) {
+		w.run(100 * time.Microsecond)
+	}
+	w.kill(3)
+	w.run(2 * DefaultTiming.Dead)
+	if s := w.node(1).core.State(3); s != Lost {
+		t.Errorf("node 1 calls it %v, want lost", s)
+	}
 }
 
 func memberOf(c *Core, id NodeID) (NodeView, bool) {
