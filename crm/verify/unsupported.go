@@ -62,6 +62,7 @@ func CheckNew(doc *cib.Document) error {
 // CheckChanges returns an *UnsupportedError for changes of the document of a live cluster that add what cannot run. remoteNodes says that
 // all members can run those. Changes that do not apply are left to who applies them.
 func CheckChanges(doc *cib.Document, changes []cib.Change, remoteNodes bool) error {
+	implied := impliedIDs(&doc.Config)
 	if !slices.ContainsFunc(changes, func(c cib.Change) bool {
 		switch o := c.Object; {
 		case o == nil:
@@ -71,7 +72,7 @@ func CheckChanges(doc *cib.Document, changes []cib.Change, remoteNodes bool) err
 		case o.Constraint != nil:
 			return hasPrimitive(doc, o.Constraint.Resource)
 		default:
-			return o.Resource != nil && suspect(o.Resource)
+			return o.Resource != nil && suspect(o.Resource, implied)
 		}
 	}) {
 		return nil
@@ -98,9 +99,10 @@ func refusal(problems []cib.Problem) error {
 }
 
 // suspect reports whether a changed resource has to be looked at with the whole configuration. Most need not.
-func suspect(r *cib.Resource) bool {
+func suspect(r *cib.Resource, implied map[string]bool) bool {
 	_, guest := cib.Value(r.Meta, guestAttribute)
-	return guest || r.Kind == cib.Bundle || r.Template != "" || isConnection(r) || isLockManager(r) || slices.ContainsFunc(r.Members, suspect)
+	return guest || r.Kind == cib.Bundle || r.Template != "" || isConnection(r) || isLockManager(r) || implied[r.ID] ||
+		slices.ContainsFunc(r.Members, func(member *cib.Resource) bool { return suspect(member, implied) })
 }
 
 // guestAttribute is the meta-attribute that makes a virtual machine a node.
@@ -122,10 +124,11 @@ func about(r *cib.Resource, key, hint, text string) unsupported {
 func findUnsupported(doc *cib.Document) (found []unsupported) {
 	templates := templatesOf(doc)
 	remote := map[string]bool{}
+	for _, n := range doc.Config.RemoteNodes() {
+		remote[n.Name] = true
+	}
+	found = findTakenNames(&doc.Config)
 	cib.EachResource(&doc.Config, func(r, parent *cib.Resource) {
-		if guest, _ := cib.Value(r.Meta, guestAttribute); guest != "" {
-			remote[guest] = true
-		}
 		switch agent := cmp.Or(templates[r.Template], r); {
 		case r.Kind != cib.Primitive:
 		case isLockManager(agent):
@@ -134,8 +137,6 @@ func findUnsupported(doc *cib.Document) (found []unsupported) {
 		case isConnection(agent) && (agent != r || parent != nil && parent.Kind != cib.Group):
 			found = append(found, about(r, "connection "+r.ID, "write it as a primitive of the type ocf:pacemaker:remote",
 				"the connection to a remote node cannot come from a template, or be part of a clone or a bundle"))
-		case isConnection(agent):
-			remote[r.ID] = true
 		}
 	})
 	for i := range doc.Config.Nodes {

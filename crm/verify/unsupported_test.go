@@ -31,6 +31,7 @@ func TestCheckChanges(t *testing.T) {
 		return `<template id="t" class="ocf" provider="pacemaker" type="` + agent + `"/>`
 	}
 	bundle := func(inner string) string { return `<bundle id="b"><podman image="i"/>` + inner + `</bundle>` }
+	named := func(id string) string { return strings.Replace(dummy, `"d"`, `"`+id+`"`, 1) }
 	const placed = `|<rsc_location id="l" rsc="b" node="r" score="100"/>`
 	for _, c := range []struct {
 		name, before, after, want string
@@ -50,6 +51,11 @@ func TestCheckChanges(t *testing.T) {
 		{"use of a template", template("remote"), template("remote") + user, "primitive u", false},
 		{"change of a template", template("Dummy") + user, template("remote") + user, "primitive u", false},
 		{"bundle on a remote node", remote + bundle(dummy), remote + bundle(dummy) + placed, "cannot run on a remote node", false},
+		{"name of a bundle's node", bundle(dummy), bundle(dummy) + named("b-0"), "b-0 is taken", false},
+		{"name of a container", named("b-podman-0"), bundle(dummy) + named("b-podman-0"), "b-podman-0 is taken", false},
+		{"name of no replica", bundle(dummy), bundle(dummy) + named("b-1"), "", false},
+		{"name of a guest", guest, guest + `<group id="g">` + dummy + `</group>`, "g is taken", false},
+		{"guest and remote node of one name", guest, guest + strings.Replace(remote, `"r"`, `"G"`, 1), "G is taken", false},
 		{"bundle without a primitive there", remote + bundle(""), remote + bundle("") + placed, "", false},
 	} {
 		before, after := read(c.before), read(c.after)
