@@ -399,7 +399,7 @@ func (o *Outlook) work() (out []notice) {
 		var doing []string
 		for _, p := range o.State.Pending {
 			switch target := o.Cluster.NodeByName(p.Target); {
-			case p.Task == "notify" || o.awaitsNode(&p):
+			case p.Task == "notify" || o.State.Awaits(p.Resource):
 			case p.Task != "stonith":
 				doing = append(doing, fmt.Sprintf("%s %s on %s", p.Task, p.Resource, cmp.Or(p.RunsOn, p.Node)))
 			case target != nil && !target.Unclean: // an unclean node has a notice of its own

@@ -186,12 +186,6 @@ func (o *Outlook) toldOfItsNode(f *model.FailedOp) bool {
 	return o.cannotConnect(n) || !n.Online && expected(n)
 }
 
-// awaitsNode reports whether an operation is the attempt to connect to a remote node that is down. That goes on for as long as it is.
-func (o *Outlook) awaitsNode(p *command.Pending) bool {
-	known := o.State.Remote(p.Resource)
-	return p.IsConnection() && known != nil && known.Absent && known.Launcher == ""
-}
-
 // disconnected tells of nodes on which resources may still run, and whose connection has left the configuration.
 func (o *Outlook) disconnected() (out []notice) {
 	if o.State == nil {

@@ -31,7 +31,7 @@ type BusyError struct {
 func (e *BusyError) Error() string { return fmt.Sprintf("waited %v: %s", e.Limit, e.Why) }
 
 // WaitIdle waits until nothing is under way and the policy wants nothing more. The leader knows it; on another node
-// the same decision is made from the same state. A *BusyError says that limit was not enough.
+// the same decision is made from the same state. The attempts to reach a remote node that is down do not count. A *BusyError says that limit was not enough.
 func (b *Live) WaitIdle(ctx context.Context, limit time.Duration) error {
 	return b.WaitFor(ctx, limit, nil)
 }
@@ -64,7 +64,7 @@ func WaitFor(ctx context.Context, node Observer, limit time.Duration, resources 
 	defer tick.Stop()
 	for {
 		idle, err := w.look(ctx)
-		if err == nil && !idle && len(resources) > 0 {
+		if err == nil && !idle {
 			idle, err = w.lookAt(ctx)
 		}
 		switch {
@@ -91,6 +91,7 @@ type waiter struct {
 	idle    bool   // what that came to
 	heard   bool   // the daemon has answered
 	gone    int    // how often it did not, since
+	local   bool   // all nodes are members
 }
 
 // mostGone is how often in a row WaitIdle finds no daemon before it gives up: it takes 15 s. One that crashed is started again.
@@ -148,17 +149,25 @@ func (w *waiter) look(ctx context.Context) (idle bool, err error) {
 // partLooks is at which look in vain it is found out whether only others are busy: that takes the whole state and a decision.
 const partLooks = 5
 
-// lookAt reports whether nothing more is to be done with the resources of the waiter.
+// lookAt reports whether nothing more is to be done with the resources of the waiter; without any, with all but the remote nodes that are down.
 func (w *waiter) lookAt(ctx context.Context) (done bool, err error) {
-	if w.looks++; w.looks%partLooks != 0 || w.leader == "" {
+	all := len(w.of) == 0
+	if w.looks++; w.looks%partLooks != 0 || w.leader == "" || all && w.local {
 		return false, nil
 	}
 	st, err := w.node.State(ctx, false)
 	if err != nil || st.Document == nil {
 		return false, nil // look says what is wrong
 	}
+	w.local = len(st.Remotes) == 0
 	concerns := related(&st.Document.Config, w.of)
-	if slices.ContainsFunc(st.Pending, func(p command.Pending) bool { return p.Resource != "" && concerns(p.Resource) }) {
+	if all {
+		if !slices.ContainsFunc(st.Pending, func(p command.Pending) bool { return st.Awaits(p.Resource) }) {
+			return false, nil
+		}
+		concerns = func(id string) bool { return !st.Awaits(id) }
+	}
+	if slices.ContainsFunc(st.Pending, func(p command.Pending) bool { return (all || p.Resource != "") && concerns(p.Resource) }) {
 		return false, nil
 	}
 	d, err := policy.Decide(policy.Input{Document: command.PolicyDocument(st, w.leader), Now: time.Now().UTC(), Quorate: true})
@@ -172,7 +181,7 @@ func (w *waiter) lookAt(ctx context.Context) (done bool, err error) {
 		}
 	}
 	return !slices.ContainsFunc(d.Graph.Synapses, func(s transition.Synapse) bool {
-		return s.Action.Kind == transition.ResourceOp && concerns(s.Action.Resource.ID)
+		return all && s.Action.Fencing() || s.Action.Kind == transition.ResourceOp && concerns(s.Action.Resource.ID) && !st.Awaits(s.Action.Node)
 	}), nil
 }
 

@@ -56,19 +56,9 @@ func TestWaitIdle_Restart(t *testing.T) {
 	}
 }
 
-// TestWaitFor waits for one resource while another one keeps the cluster busy for good.
-func TestWaitFor(t *testing.T) {
-	t.Parallel()
-	doc, _, err := cibxml.Read([]byte(`<cib><configuration><crm_config><cluster_property_set id="o"><nvpair id="f" name="fencing-enabled" value="false"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes>
-<resources><primitive id="flaps" class="ocf" provider="p" type="t"/><group id="site"><meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes><primitive id="web" class="ocf" provider="p" type="t"/></group></resources><constraints/></configuration>
-<status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"><lrm id="1"><lrm_resources>
-<lrm_resource id="web" class="ocf" provider="p" type="t"><lrm_rsc_op id="web_last_0" operation_key="web_monitor_0" operation="monitor" transition-key="1:1:7:x" transition-magic="0:7;1:1:7:x" call-id="1" rc-code="7" op-status="0" interval="0"/></lrm_resource>
-</lrm_resources></lrm></node_state></status></cib>`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	st := command.New()
-	st.ClusterID, st.Document = "x", doc
+// busyLeader serves a state as a leader that is never idle.
+func busyLeader(t *testing.T, st *command.State) *Live {
+	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s")
 	l, err := net.Listen("unix", socket)
 	if err != nil {
@@ -86,8 +76,47 @@ func TestWaitFor(t *testing.T) {
 	})}
 	done := make(chan struct{})
 	go func() { defer close(done); _ = srv.Serve(l) }()
-	defer func() { srv.Close(); <-done }()
-	b := &Live{Client: client.New(socket)}
+	t.Cleanup(func() { srv.Close(); <-done })
+	return &Live{Client: client.New(socket)}
+}
+
+// The attempts to connect to a remote node that is down may go on for ever.
+func TestWaitIdle_RemoteNodeIsDown(t *testing.T) {
+	t.Parallel()
+	doc, _, err := cibxml.Read([]byte(`<cib><configuration><crm_config><cluster_property_set id="o"><nvpair id="f" name="fencing-enabled" value="false"/>
+</cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes>
+<resources><primitive id="far" class="ocf" provider="pacemaker" type="remote"/></resources><constraints/></configuration>
+<status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"/></status></cib>`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, absent := range []bool{true, false} {
+		st := command.New()
+		st.ClusterID, st.Document, st.Feature = "x", doc, command.Level4
+		st.Members = []command.Member{{Name: "n1", NodeID: 1, Online: true}}
+		st.Remotes = []*command.RemoteNode{{Node: command.Member{Name: "far", Key: []byte("k")}, Absent: absent}}
+		st.Pending = []command.Pending{{Node: "n1", Resource: "far", Task: "start", Class: "ocf", Provider: "pacemaker", Type: "remote"}}
+		limit := map[bool]time.Duration{true: time.Minute, false: 2 * partLooks * pollTime}[absent]
+		if err := busyLeader(t, st).WaitIdle(t.Context(), limit); (err == nil) != absent {
+			t.Errorf("the node is known to be down: %v; WaitIdle() = %v", absent, err)
+		}
+	}
+}
+
+// TestWaitFor waits for one resource while another one keeps the cluster busy for good.
+func TestWaitFor(t *testing.T) {
+	t.Parallel()
+	doc, _, err := cibxml.Read([]byte(`<cib><configuration><crm_config><cluster_property_set id="o"><nvpair id="f" name="fencing-enabled" value="false"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"/></nodes>
+<resources><primitive id="flaps" class="ocf" provider="p" type="t"/><group id="site"><meta_attributes id="m"><nvpair id="r" name="target-role" value="Stopped"/></meta_attributes><primitive id="web" class="ocf" provider="p" type="t"/></group></resources><constraints/></configuration>
+<status><node_state id="1" uname="n1" in_ccm="true" crmd="online" join="member" expected="member"><lrm id="1"><lrm_resources>
+<lrm_resource id="web" class="ocf" provider="p" type="t"><lrm_rsc_op id="web_last_0" operation_key="web_monitor_0" operation="monitor" transition-key="1:1:7:x" transition-magic="0:7;1:1:7:x" call-id="1" rc-code="7" op-status="0" interval="0"/></lrm_resource>
+</lrm_resources></lrm></node_state></status></cib>`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	st := command.New()
+	st.ClusterID, st.Document = "x", doc
+	b := busyLeader(t, st)
 	for _, id := range []string{"site", "web"} {
 		if err := b.WaitFor(t.Context(), time.Minute, []string{id}); err != nil {
 			t.Errorf("WaitFor(%s) = %v", id, err)

@@ -12,6 +12,12 @@ import (
 // Present reports whether the node has been connected, and is neither lost nor stopped since. It stays so while its connection moves.
 func (r *RemoteNode) Present() bool { return !r.Vacant() && !r.Absent }
 
+// Awaits reports whether a resource is the connection to a remote node that is down. The cluster tries to start it for as long as that lasts.
+func (s *State) Awaits(resource string) bool {
+	known := s.Remote(resource)
+	return known != nil && known.Absent && known.Launcher == ""
+}
+
 // ChangedRemotes yields the remote nodes that differ between two states, by name: as they were and as they are. One of the two is nil for
 // a node that was added or removed.
 func ChangedRemotes(before, after *State) iter.Seq2[*RemoteNode, *RemoteNode] {
