@@ -55,12 +55,26 @@ type Decision struct {
 // State reads the document without deciding: the present state of nodes and resources, for display. An
 // error says why the document cannot be used at all.
 func State(in Input) (*model.Cluster, error) {
-	return unpacked(in, true)
+	return shown(in, true)
 }
 
 // Read is State with the constraints and tickets, for displays that show these too.
 func Read(in Input) (*model.Cluster, error) {
-	return unpacked(in, false)
+	return shown(in, false)
+}
+
+// shown has a guest as offline until it has answered. To a decision it is online as soon as its connection is being started.
+func shown(in Input, statusOnly bool) (*model.Cluster, error) {
+	c, err := unpacked(in, statusOnly)
+	if err != nil {
+		return nil, err
+	}
+	for _, n := range c.Nodes {
+		if n.Vacant && n.Connection != nil && n.Connection.PendingTask == "start" {
+			n.Online = false
+		}
+	}
+	return c, nil
 }
 
 func unpacked(in Input, statusOnly bool) (*model.Cluster, error) {

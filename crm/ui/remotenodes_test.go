@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -187,7 +188,30 @@ func TestRemoteNodes_PlanAndLint(t *testing.T) {
 func TestRemoteNodes_NoImpliedBanIsShown(t *testing.T) {
 	c := newRemoteCluster(t)
 	configured("primitive boxed ocf:test:Dummy\nbundle box podman image=box network control-port=3122 primitive boxed\nlocation not-a box -inf: a")(c)
-	if said := c.must("crm_mon -1 --neg-locations"); !strings.Contains(said, "not-a") || strings.Contains(said, "box-on-members") {
+	for _, line := range []string{"crm_mon -1 --neg-locations", "cibadmin -Q"} {
+		if said := c.must(line); !strings.Contains(said, "not-a") || strings.Contains(said, "box-on-members") {
+			t.Errorf("%s:\n%s", line, said)
+		}
+	}
+	contains(t, c.must("crm_simulate -sL"), "box-podman-0 allocation score on r: -INFINITY")
+}
+
+// A guest is not online before it has answered.
+func TestRemoteNodes_GuestThatBoots(t *testing.T) {
+	c := newRemoteCluster(t)
+	c.mu.Lock()
+	next := *c.state
+	next.Remotes = slices.Clone(next.Remotes)
+	next.Remotes[0] = &command.RemoteNode{Node: command.Member{Name: "g", Key: []byte("g")}}
+	ed := cib.NewEditor(next.Document)
+	ed.DeleteHistory(ed.Node("c", ""), "g")
+	ed.Forget(ed.Node("g", "g"))
+	next.Document = ed.Document()
+	next.Pending = []command.Pending{{Node: "c", Resource: "g", Task: "start", Class: "ocf", Provider: "pacemaker", Type: "remote"}}
+	c.state = &next
+	c.mu.Unlock()
+	contains(t, c.must("crm node show g"), "remote(offline)")
+	if said := c.must("crm_mon -1"); strings.Contains(said, "GuestOnline") {
 		t.Errorf("crm_mon:\n%s", said)
 	}
 }

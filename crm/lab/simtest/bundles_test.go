@@ -48,8 +48,10 @@ func TestGuest_HostRestartsInMaintenance(t *testing.T) {
 			w.run(w.now + 15*time.Second)
 			w.want(host.proc == nil, "%s has not stopped", host.name)
 			host.noProcess = false
+			j := w.watch(nil)
 			host.start()
 			w.keepsRunning(name, service, 15*time.Second)
+			w.want(name == "g1" || len(j.of("monitor", service, name)) > 0, "%s was not probed, so its score on the host is lost", service)
 			d, err := policy.Decide(policy.Input{Document: command.PolicyDocument(w.newestState(), host.name), Now: epoch.Add(w.now), Quorate: true})
 			w.want(err == nil && len(d.Graph.Synapses) == 0, "the decision in maintenance is not empty: %v", err)
 			w.operator.maintainCluster(false)
@@ -57,4 +59,29 @@ func TestGuest_HostRestartsInMaintenance(t *testing.T) {
 			w.want(m.boot == boot, "%s was restarted", name)
 		})
 	}
+}
+
+// Somebody stops the container with podman. It is started again without waiting for its monitor, or for the timeout of its connection.
+func TestBundle_StoppedByHand(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m := w.machineByName("box-0")
+		boot := m.boot
+		m.leaveRemote()
+		w.reach(15*time.Second, "the service runs in a new container", func() bool { return m.boot > boot && w.provided("boxed") })
+	})
+}
+
+// The daemon does not come up in the containers of one host. No other member could reach it there, so the container moves.
+func TestBundle_NoDaemonOnOneHost(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m := w.machineByName("box-0")
+		host := m.remote.host
+		m.noProcess = true
+		m.killRemote()
+		w.checks.provided["boxed"] = 0 // it cannot work meanwhile
+		w.reach(45*time.Second, "the container has moved", func() bool { return m.remote.host != host })
+		m.noProcess = false
+		m.start()
+		w.reach(10*time.Second, "its service runs", func() bool { return w.provided("boxed") })
+	})
 }

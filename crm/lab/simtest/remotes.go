@@ -203,7 +203,11 @@ func (p *remoteProcess) input(f func()) {
 	case out.Left:
 		w.hit("remote node left")
 		m.killRemote()
-		m.restart(w.between(time.Second, 5*time.Second))
+		if m.remote.launcher != containerLauncher { // that ends with its daemon
+			m.restart(w.between(time.Second, 5*time.Second))
+		} else if s := m.remote.host.services[containerLauncher]; s != nil && s.active {
+			s.broken = true
+		}
 	default:
 		p.plan()
 	}

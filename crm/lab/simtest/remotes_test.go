@@ -51,7 +51,7 @@ func (w *world) keepsRunning(name, service string, d time.Duration) {
 // prefer has a resource want a node.
 func (w *world) prefer(resource, node string) {
 	w.operator.do("preference", func(s *command.State) *command.Entry {
-		k := &cib.Constraint{Kind: cib.Location, ID: "prefer", Resource: resource, Node: node, Score: "INFINITY"}
+		k := &cib.Constraint{Kind: cib.Location, ID: "prefer-" + resource, Resource: resource, Node: node, Score: "INFINITY"}
 		return config(s, cib.Change{Kind: cib.KindConstraint, ID: k.ID, Object: &cib.Object{Constraint: k}})
 	}, nil)
 }
@@ -180,4 +180,42 @@ func TestGuest_IsFencedByItsStop(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Members that have failed at a wrong address notice that it was corrected, also one that is trying it at that moment.
+func TestRemote_AddressIsCorrected(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m, original := w.machineByName("r1"), cib.Object{Resource: w.newestState().Document.Config.Resources[slices.IndexFunc(
+			w.newestState().Document.Config.Resources, func(r *cib.Resource) bool { return r.ID == "r1" })]}
+		mistyped := original.Clone()
+		mistyped.Resource.Params = []cib.AttributeSet{{ID: "r1-a", Pairs: []cib.NVPair{{ID: "r1-1", Name: "server", Value: "nowhere"}}}}
+		define := func(o *cib.Object) {
+			w.operator.do("address", func(s *command.State) *command.Entry {
+				return config(s, cib.Change{Kind: cib.KindResource, ID: "r1", Object: o})
+			}, nil)
+		}
+		m.noProcess = true
+		m.leaveRemote()
+		w.movesWithin("far", m, 12*time.Second)
+		define(&mistyped)
+		w.reach(time.Minute, "a member has failed", func() bool { return len(w.newestState().Remote("r1").Unreached) > 0 })
+		w.run(w.now + 5*time.Second)
+		m.noProcess = false
+		m.start()
+		define(&original)
+		w.run(w.now + 45*time.Second)
+		known := w.newestState().Remote("r1")
+		w.want(known.Node.Online && len(known.Unreached) == 0, "r1 is online: %v, and not reached by %v", known.Node.Online, known.Unreached)
+	})
+}
+
+func TestRemote_WhoAskedForItsFencing(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		w.machineByName("r1").trouble()
+		w.operator.once("fencing", &command.Entry{Kind: command.KindAttributes,
+			Attributes: []command.Attribute{{Node: "r1", Name: "terminate", Value: "true"}}})
+		w.reach(15*time.Second, "the history names who asked", func() bool {
+			return slices.ContainsFunc(w.newestState().Fencing, func(f command.FencingRecord) bool { return f.Target == "r1" && f.Actor == "uid:0" })
+		})
+	})
 }

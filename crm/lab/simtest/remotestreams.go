@@ -47,7 +47,7 @@ func (p *process) remoteOutput(out *node.Output) {
 		w.mix(uint64(c.Stream))
 		switch s := p.remotes[c.Stream]; {
 		case c.Dial != nil:
-			s = &remoteStream{w: w, relay: p, id: c.Stream, to: w.machineByName(c.Dial.Node)}
+			s = &remoteStream{w: w, relay: p, id: c.Stream, to: w.machineAt(c.Dial)}
 			p.remotes[c.Stream] = s
 			w.after(4*w.net.delay, func() { s.push(&s.down, s.accept) })
 		case s == nil:
@@ -67,6 +67,14 @@ func (p *process) remoteOutput(out *node.Output) {
 	}
 }
 
+// machineAt returns the machine that a relay dials, or nil. The address of a machine is its name.
+func (w *world) machineAt(target *remote.Target) *machine {
+	if target.Container {
+		return w.machineByName(target.Node)
+	}
+	return w.machineByName(target.Host)
+}
+
 // push has f called when it has passed the network, after all that was pushed before.
 func (s *remoteStream) push(direction *pipe, f func()) {
 	direction.queue = append(direction.queue, f)
@@ -78,7 +86,7 @@ func (s *remoteStream) push(direction *pipe, f func()) {
 
 func (s *remoteStream) deliver(direction *pipe) {
 	w := s.w
-	passes := s.relay.m.on && s.to.on && w.reaches(s.relay.m, s.to)
+	passes := s.to != nil && s.relay.m.on && s.to.on && w.reaches(s.relay.m, s.to)
 	switch ended := s.closed || s.relay.dead; {
 	case ended && (s.node == nil || s.node.dead):
 		return

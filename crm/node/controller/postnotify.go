@@ -77,7 +77,7 @@ func (u *unsentNotifications) find() {
 	}
 	u.actions = map[topic][]*transition.Action{}
 	for a, state := range u.progress.All() {
-		if a.Kind != transition.ResourceOp || a.Task != "notify" || state != transition.Waiting || a.Router != "" {
+		if a.Kind != transition.ResourceOp || a.Task != "notify" || state != transition.Waiting {
 			continue
 		}
 		t := topicOf(attributesOf(a)(notifyPrefix+"type"), attributesOf(a)(notifyPrefix+"operation"), a)
@@ -263,7 +263,7 @@ func (w *walker) sendDue(ofTails bool) {
 func (w *walker) awaitsEarlierStage(due *dueNotification) bool {
 	l := w.l
 	waits := func(p command.Pending) bool {
-		m := l.state.Member(p.Node)
+		m := l.state.Node(p.Node)
 		return m != nil && m.Online && l.family(p.Resource) == l.family(due.To[0].Resource)
 	}
 	for i := range l.state.Notifications {

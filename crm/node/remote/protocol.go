@@ -10,6 +10,9 @@
 package remote
 
 import (
+	"cmp"
+	"strconv"
+
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )
@@ -71,6 +74,11 @@ type Target struct {
 	Host      string `cbor:"2,keyasint,omitempty"`
 	Port      string `cbor:"3,keyasint,omitempty"`
 	Container bool   `cbor:"4,keyasint,omitempty"`
+}
+
+// targetOf takes the address of a node from the parameters of its connection.
+func targetOf(node string, params map[string]string) Target {
+	return Target{Node: node, Host: cmp.Or(params["server"], params["addr"], node), Port: cmp.Or(params["port"], strconv.Itoa(DefaultPort))}
 }
 
 // Command is one thing that a relay wants done with a stream. Exactly one of Dial, Send and Close is set.

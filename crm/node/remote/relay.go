@@ -3,7 +3,6 @@ package remote
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/quorate/quorate/agents"
@@ -182,9 +181,8 @@ func (r *Relay) open(w *World, p *command.Pending) {
 		r.remove(old)
 	}
 	c := &connection{number: p.Index, opening: p, launcher: p.Attributes["CRM_meta_container"], heard: w.Now,
-		timeout: w.Now.Add(time.Duration(p.TimeoutMS) * time.Millisecond),
-		target: Target{Node: p.Resource, Container: w.State.IsContainer(p.Resource),
-			Host: cmp.Or(p.Attributes["server"], p.Attributes["addr"], p.Resource), Port: cmp.Or(p.Attributes["port"], strconv.Itoa(DefaultPort))}}
+		timeout: w.Now.Add(time.Duration(p.TimeoutMS) * time.Millisecond), target: targetOf(p.Resource, p.Attributes)}
+	c.target.Container = w.State.IsContainer(p.Resource)
 	at, _ := r.find(p.Resource)
 	r.connections = slices.Insert(r.connections, at, c)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
@@ -114,11 +115,34 @@ func (r *Relay) lookForUnreached() (reports []command.ConnectionReport) {
 		if u.reached = false; r.wake(u.next) {
 			u.pause = min(2*u.pause, lastUnreachedPause)
 			u.next = w.Now.Add(u.pause + w.window())
+			u.target = configuredTarget(&w.State.Document.Config, u.target)
 			r.probes = append(r.probes, &probe{stream: r.dial(u.target), query: Query{Target: u.target}, until: w.Now.Add(w.window())})
 			r.wake(w.Now.Add(w.window()))
 		}
 	}
 	return reports
+}
+
+// configuredTarget returns where the configuration has a remote node now: its address may have been corrected since it was tried. One that
+// depends on rules or references stays as the last decision has worked it out.
+func configuredTarget(conf *cib.Configuration, last Target) Target {
+	params, literal := map[string]string{}, false
+	cib.EachResource(conf, func(r, _ *cib.Resource) {
+		if r.ID != last.Node || len(r.Params) > 1 {
+			return
+		}
+		literal = true
+		for _, set := range r.Params {
+			literal = len(set.Rules) == 0 && set.IDRef == ""
+			for _, pair := range set.Pairs {
+				params[pair.Name], literal = pair.Value, literal && pair.IDRef == ""
+			}
+		}
+	})
+	if !literal {
+		return last
+	}
+	return targetOf(last.Node, params)
 }
 
 func (r *Relay) expireProbes() {

@@ -26,9 +26,9 @@ const (
 // HostPlaceholder stands for the name of the host in the address of a bundle's connection.
 const HostPlaceholder = "#uname"
 
-// UsesHostAddress reports whether r is the connection of a bundle replica that is reached by its host's name.
+// UsesHostAddress reports whether r is the connection of a bundle replica that is reached by its host's name. In a live cluster none is.
 func UsesHostAddress(c *model.Cluster, r *model.Resource) bool {
-	return r.Connection && r.Replica != nil && r.Replica.Connection == r && values.Params(c, r, nil)["addr"] == HostPlaceholder
+	return r.Connection && r.Replica != nil && r.Replica.Connection == r && !r.Replica.Live() && values.Params(c, r, nil)["addr"] == HostPlaceholder
 }
 
 // Params returns the parameters of r for an action on node, with the address of a bundle's connection filled

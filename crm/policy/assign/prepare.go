@@ -252,7 +252,7 @@ func (a *assigner) internal(r *model.Resource) {
 			}
 		} else {
 			s := model.Infinity
-			if r.Replica != nil && r == r.Replica.Connection {
+			if r.Replica != nil && r == r.Replica.Connection && !r.Replica.Live() {
 				s = containerScore
 			}
 			a.colocate(withContainer, r, l, s, true)

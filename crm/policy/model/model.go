@@ -240,6 +240,7 @@ type Node struct {
 	Maintenance, Seen, Reset, ExpectedUp, IsDC, Unpacked       bool
 	NodeFenced                                                 bool // remote nodes: node_fenced recorded
 	Vacant, Absent, Resumable                                  bool // remote nodes: see cib.VacantAttribute
+	Live                                                       bool // remote nodes: the document has one of these three, so it is that of a live cluster
 	RemoteMaintenanceRecorded                                  bool // node_in_maintenance recorded
 	ProbesDisabled                                             bool // a witness, or resource-discovery-enabled=false and honoured
 	AvailableForStops                                          bool
@@ -493,6 +494,9 @@ const (
 	OriginRole  // speaks for or against the promoted role there; the other kinds are about the place
 	OriginClaim // the resource may be active on the node that ID names
 )
+
+// Live reports whether a replica is a node of a live cluster. Only its host can hold the connection to it then.
+func (r *Replica) Live() bool { return r.Node != nil && r.Node.Live }
 
 // Top returns the outermost ancestor, not going through a bundle; includeBundle goes through it.
 func (r *Resource) Top(includeBundle bool) *Resource {

@@ -188,7 +188,7 @@ func (g *grapher) maintenance() {
 	c := g.s.c
 	var changed []*model.Node
 	for _, n := range c.Nodes {
-		if n.IsRemoteKind() && n.State != nil && n.Maintenance != n.RemoteMaintenanceRecorded && !liveNode(n) {
+		if n.IsRemoteKind() && n.State != nil && n.Maintenance != n.RemoteMaintenanceRecorded && !n.Live {
 			changed = append(changed, n)
 		}
 	}

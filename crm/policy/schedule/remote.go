@@ -54,15 +54,8 @@ func (s *scheduler) staysConnected(n *model.Node) bool {
 // liveBundle reports whether a resource is a bundle with a primitive in a live cluster. What is ordered after it waits for its end there,
 // also if it has notify=true. Decisions on other files wait only for its beginning then, as those of Pacemaker do.
 func liveBundle(r *model.Resource) bool {
-	if r.Bundle == nil || len(r.Bundle.Replicas) == 0 {
-		return false
-	}
-	n := r.Bundle.Replicas[0].Node
-	return n != nil && liveNode(n)
+	return r.Bundle != nil && len(r.Bundle.Replicas) > 0 && r.Bundle.Replicas[0].Live()
 }
-
-// liveNode reports whether a node that is no member has the attributes that a live cluster gives it (docs/policy/state.md 4).
-func liveNode(n *model.Node) bool { return n.Vacant || n.Absent || n.Resumable }
 
 func (s *scheduler) afterStartOf(conn *model.Resource, a *model.Action, more model.Effects) {
 	s.orderAfter(conn, start, a, model.Gate|model.GuestOK|more)

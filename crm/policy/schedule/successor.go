@@ -87,7 +87,7 @@ func (s *scheduler) leavings() map[agentName][]leaving {
 		}
 		for _, n := range r.Active {
 			a := action.FindTask(r, stop, n)
-			if a == nil || n.State == nil || n.IsRemoteKind() && !liveNode(n) {
+			if a == nil || n.State == nil || n.IsRemoteKind() && !n.Live {
 				continue
 			}
 			at := slices.IndexFunc(n.State.History, func(h cib.ResourceHistory) bool { return h.ID == r.ID })

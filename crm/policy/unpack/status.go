@@ -52,6 +52,7 @@ func (u *unpacker) status() {
 			_, n.Vacant = cib.Value(s.Attributes, cib.VacantAttribute)
 			_, n.Absent = cib.Value(s.Attributes, cib.AbsentAttribute)
 			_, n.Resumable = cib.Value(s.Attributes, cib.ResumableAttribute)
+			n.Live = n.Vacant || n.Absent || n.Resumable
 			n.ProbesDisabled = n.Vacant && n.IsGuestKind() // other services do not wait until it has booted
 		}
 	}

@@ -34,7 +34,7 @@ func FailCount(c *model.Cluster, r *model.Resource, node *model.Node, what Failu
 			c.RecheckUnix(end + 1) // the first second in which it is expired
 		}
 	}
-	if what.Launched && len(r.Launched) > 0 && r.Replica == nil {
+	if what.Launched && len(r.Launched) > 0 && (r.Replica == nil || r.Replica.Live()) {
 		for _, l := range r.Launched {
 			n, t := FailCount(c, l, node, Failures{Effective: what.Effective})
 			count = model.AddScore(count, n)

@@ -109,6 +109,11 @@ func (p *Pending) Fences() bool { return p.Task == "stonith" && p.FenceOp != "on
 // cannot be moved stays where it is.
 func (n *State) connectionUp(e *Entry, report *ConnectionReport, opening *Pending, out *Outcome) {
 	name := report.Node
+	if was := n.Remote(name); !was.Vacant() && was.Relay == "" && n.IsContainer(name) {
+		// Its host has stopped meanwhile, and has lost the attributes that agents in the container keep there, such as promotion scores.
+		// They set them again when they are probed.
+		_ = n.forget(&Forget{Node: name}, out) // it fails for an unknown node only
+	}
 	r := n.editRemote(name, out)
 	ed := cib.NewEditor(n.Document)
 	switch {
@@ -249,12 +254,15 @@ func (n *State) connectionResult(p *Pending, r *Result, out *Outcome) bool {
 
 // disconnect follows the stop of a connection. A node on which nothing may run has left in order. Of any other all stays known, so
 // that the next decision connects to it again or has it fenced.
-func (n *State) disconnect(name string, out *Outcome) {
-	r := n.editRemote(name, out)
+func (n *State) disconnect(name string, timeMS int64, out *Outcome) {
+	r, leaving := n.editRemote(name, out), n.TransientValue(name, "shutdown").Set
+	if leaving && n.IsContainer(name) && n.Claim(r.Launcher, r.Relay).Holds() {
+		// The container ends with its daemon. Until its monitor has found that, services would wait for it to answer again.
+		_ = n.fail(&Fail{Resource: r.Launcher, Node: r.Relay}, "it was stopped from outside the cluster", timeMS, out) // without a history it is probed
+	}
 	r.Relay, r.Node.Online = "", false
 	ed := cib.NewEditor(n.Document)
 	at := ed.Node(name, name)
-	_, leaving := ed.TransientValue(at, "shutdown")
 	ed.DeleteTransient(at, "shutdown")
 	if len(n.ClaimedOn(name)) == 0 && !r.Absent {
 		n.sent(ed, at, "")

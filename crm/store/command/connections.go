@@ -77,8 +77,8 @@ func (s *State) cannotConnect(ed *cib.Editor, name, reason string) {
 	}
 }
 
-// keepBundlesOnMembers bans bundles with a primitive from remote nodes and guests: only a member on the same machine reaches their containers.
-func keepBundlesOnMembers(c *cib.Configuration) {
+// KeepBundlesOnMembers bans bundles with a primitive from remote nodes and guests: only a member on the same machine reaches their containers.
+func KeepBundlesOnMembers(c *cib.Configuration) {
 	var bans []cib.Constraint
 	for _, r := range c.Resources {
 		if r.Kind == cib.Bundle && len(r.Members) > 0 {

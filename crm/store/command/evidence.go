@@ -35,13 +35,16 @@ func (n *State) fencedAs(rec FencingRecord) {
 }
 
 // askedFencing notes who wants a node fenced: the policy fences a node that has the attribute terminate.
-func (n *State) askedFencing(e *Entry) {
+func (n *State) askedFencing(e *Entry, out *Outcome) {
 	for i := range e.Attributes {
 		a := &e.Attributes[i]
-		if a.Name != "terminate" || n.Feature < Level2 || n.Member(a.Node) == nil {
+		if a.Name != "terminate" || n.Feature < Level2 || n.Node(a.Node) == nil {
 			continue
 		}
 		m := n.editMember(a.Node)
+		if m == nil {
+			m = &n.editRemote(a.Node, out).Node
+		}
 		if m.Asker = e.Actor; e.Who != nil && e.Who.User != "" {
 			m.Asker = e.Who.User
 		}
@@ -53,7 +56,7 @@ func (n *State) askedFencing(e *Entry) {
 
 // asker is who asked for a fencing; "" = the cluster decided on it by itself.
 func (n *State) asker(target string) string {
-	m := n.Member(target)
+	m := n.Node(target)
 	if m == nil || m.Asker == "" {
 		return ""
 	}

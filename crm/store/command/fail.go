@@ -12,7 +12,7 @@ import (
 const asyncMonitor = "asyncmon"
 
 // fail records a failure of an active resource, so that it is recovered as after a failed monitor.
-func (n *State) fail(f *Fail, timeMS int64, out *Outcome) error {
+func (n *State) fail(f *Fail, reason string, timeMS int64, out *Outcome) error {
 	id, err := n.stateID(f.Node)
 	if err != nil {
 		return err
@@ -31,7 +31,7 @@ func (n *State) fail(f *Fail, timeMS int64, out *Outcome) error {
 	seconds := max(timeMS/1000, last.LastRCChange+1)
 	h := ed.History(i, f.Resource, cib.ResourceHistory{ID: f.Resource})
 	op := entryOf(&Pending{Resource: f.Resource, Node: f.Node, Task: asyncMonitor},
-		&Result{CallID: last.CallID, RC: 1, Status: StatusDone, ExitReason: "Simulated failure", LastChange: seconds})
+		&Result{CallID: last.CallID, RC: 1, Status: StatusDone, ExitReason: reason, LastChange: seconds})
 	op.ID, op.OpDigest = f.Resource+"_last_failure_0", ""
 	ed.Record(i, h, op)
 	n.countFailure(ed, i, f.Resource, asyncMonitor, 0, seconds)

@@ -99,7 +99,7 @@ var Kinds = []KindInfo{
 		audit: func(e *Entry, data map[string]any) { data["results"] = len(e.Results) }},
 	{Kind: KindAttributes, Level: Level1, Name: "attributes", Verb: acl.NodeAttribute, needs: attributeNeeds,
 		apply: func(n *State, e *Entry, out *Outcome) error {
-			n.askedFencing(e)
+			n.askedFencing(e, out)
 			return n.attributes(e.Attributes, out)
 		},
 		audit: func(e *Entry, data map[string]any) {
@@ -173,7 +173,7 @@ var Kinds = []KindInfo{
 			return []acl.Need{{Verb: acl.ConfigWrite, Object: acl.Within(s.Document, e.Fail.Resource)}}
 		},
 		body:  func(e *Entry) bool { return e.Fail != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.fail(e.Fail, e.Time, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.fail(e.Fail, "Simulated failure", e.Time, out) },
 		audit: func(e *Entry, data map[string]any) { data["resource"], data["name"] = e.Fail.Resource, e.Fail.Node }},
 	{Kind: KindStale, Level: Level2, Name: "secrets-changed",
 		body:  func(e *Entry) bool { return e.Stale != nil },

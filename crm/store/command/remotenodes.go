@@ -233,14 +233,13 @@ func (n *State) settleRemotes(before *State, timeMS int64, out *Outcome) {
 		return
 	}
 	for _, name := range out.disconnected {
-		n.disconnect(name, out)
+		n.disconnect(name, timeMS, out)
 	}
 	for _, name := range out.retried {
 		n.retryConnection(name, out)
 	}
 	if out.ConfigChanged {
 		n.dropUnusedContainers(out)
-		n.retryChangedConnections(before, out)
 	}
 	if len(before.Claims) == len(n.Claims) && (len(n.Claims) == 0 || &before.Claims[0] == &n.Claims[0]) {
 		return
@@ -252,19 +251,6 @@ func (n *State) settleRemotes(before *State, timeMS int64, out *Outcome) {
 				n.down(r.Node.Name, timeMS, out)
 				again = true
 			}
-		}
-	}
-}
-
-// retryChangedConnections lets all members try a connection whose resource was edited. They would go on looking at its old address.
-func (n *State) retryChangedConnections(before *State, out *Outcome) {
-	for _, r := range slices.Clone(n.Remotes) {
-		if len(r.Unreached) == 0 {
-			continue
-		}
-		change := cib.Change{Kind: cib.KindResource, ID: r.Node.Name}
-		if n.Objects.Of(change.Key()) != before.Objects.Of(change.Key()) {
-			n.reachedAgain(r.Node.Name, r.Unreached, out)
 		}
 	}
 }
