@@ -17,7 +17,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
-.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-bundles test-bundle-db test-remotes test-sites test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-bundles test-bundle-db test-remotes test-sites test-cloud test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -70,6 +70,9 @@ test-remotes: build ## the guides to a remote node and a guest with PostgreSQL, 
 test-sites: build ## the guide to two sites with Debian 13's booth and an arbitrator, and faults: needs root (CASES="lose-site cold-start")
 	@.ci/services/sites.py $(CASES)
 
+test-cloud: build ## fencing by Debian's fence_aws through a proxy, against a mock of EC2: needs root
+	@.ci/services/cloud.py $(CASES)
+
 test-manual: build ## follows the tour and the guides on machines of namespaces: needs root, and the packages that test-services installs (PAGES=libvirt: a real guest)
 	@.ci/services/manual.py $(PAGES)
 
@@ -100,12 +103,13 @@ test-endian: ## the tests of the storage on a big-endian processor, s390x under 
 # ROOTS are root file systems of Debian 12 and 13 with the packages pacemaker, pacemaker-cli-utils, corosync and pcs. They are not changed.
 ROOTS ?= $(error name root file systems with ROOTS="DIR ...": docs/operating/pcs.md says how to make them)
 
-test-tools: build ## the tools' options and XML against Pacemaker's help and API schemas: needs root, xmllint, and ROOTS="DIR ..."
+test-tools: build ## the tools' options and XML against Pacemaker's help and API schemas, and their answers on running clusters: needs root, xmllint, and ROOTS="DIR ..."
 	@for root in $(ROOTS); do \
 	    as=3.0; ! grep -q '^12' $$root/etc/debian_version || as=2.1; \
 	    .ci/tools -root $$root -as $$as options && .ci/tools -root $$root -as $$as schemas || exit 1; \
 	done
 	@root=$$(.ci/api-schemas) && .ci/tools -root $$root -as none schemas
+	@.ci/tools live
 
 test-pcs: build ## Debian's pcs on a file and on three nodes, and Ansible's modules that call it, without Pacemaker: needs root, and ROOTS="DIR ..."
 	@for root in $(ROOTS); do .ci/overlay $$root /src/.ci/pcs/run && .ci/pcs/with-ansible $$root /src/.ci/pcs/run ansible || exit 1; done
