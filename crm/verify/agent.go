@@ -26,6 +26,9 @@ type agentChecker struct {
 	twins     map[[3]string]bool         // two primitives and what they share: reported
 	secrets   *cib.Secrets
 	problems  []cib.Problem
+	// bundled are the primitives of bundles, and remoteNodes says that there are remote nodes or guests. Those have agents of their own.
+	bundled     map[*cib.Resource]bool
+	remoteNodes bool
 	// old has the resources before the change, and misfits is how grave a new value of the wrong type is.
 	old     map[string]*cib.Resource
 	misfits cib.Severity
@@ -58,7 +61,12 @@ func changedAgents(before, after *cib.Document, metadata Metadata, misfits cib.S
 func newAgentChecker(doc *cib.Document, metadata Metadata) *agentChecker {
 	k := &agentChecker{doc: doc, misfits: cib.Error, templates: templatesOf(doc), metadata: metadata, asked: make(map[string]answer), peers: make(map[string][]*cib.Resource), twins: make(map[[3]string]bool)}
 	k.secrets = cib.NewSecrets(&doc.Config, Marked(func(agent string) (*agents.Metadata, error) { a := k.ask(agent); return a.meta, a.err }))
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+	k.bundled = map[*cib.Resource]bool{}
+	k.remoteNodes = slices.ContainsFunc(doc.Config.RemoteNodes(), func(n cib.RemoteNode) bool { return !n.Container })
+	cib.EachResource(&doc.Config, func(r, parent *cib.Resource) {
+		if parent != nil && parent.Kind == cib.Bundle {
+			k.bundled[r] = true
+		}
 		if r.Kind == cib.Primitive && r.Type != "" {
 			k.peers[AgentName(r)] = append(k.peers[AgentName(r)], r)
 		}
@@ -106,10 +114,20 @@ func (k *agentChecker) resource(r *cib.Resource) {
 	case errors.Is(a.err, ErrNoAgent):
 		class, _, _ := strings.Cut(agent, ":")
 		hint := fmt.Sprintf("\"crm ra list %s\" lists those of this node", class)
-		if other := new(NoAgentError); errors.As(a.err, &other) && other.Near != "" {
+		other := new(NoAgentError)
+		misspelt := errors.As(a.err, &other) && other.Near != ""
+		if misspelt {
 			hint = fmt.Sprintf("did you mean %s? %s", other.Near, hint)
 		}
-		k.add(cib.Error, r.Pos, r, hint, "there is no agent %s", agent)
+		switch {
+		case k.bundled[r]:
+			k.add(cib.Warning, r.Pos, r, "the image of its bundle must have it", "this node has no agent %s, so the parameters are not checked", agent)
+		case k.remoteNodes && class != agents.ClassFence && !misspelt:
+			k.add(cib.Warning, r.Pos, r, "that is right if it is to run on remote nodes or guests only",
+				"this node has no agent %s, so the parameters are not checked", agent)
+		default:
+			k.add(cib.Error, r.Pos, r, hint, "there is no agent %s", agent)
+		}
 	case a.err != nil && !errors.Is(a.err, ErrNoMetadata):
 		k.add(cib.Warning, r.Pos, r, "", "the parameters are not checked: %v", a.err)
 	}

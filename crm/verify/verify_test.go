@@ -61,6 +61,12 @@ func TestProblems(t *testing.T) {
 		{"no fencing", "primitive a lsb:x", []string{"error: cluster properties: there are resources and no fencing device: none of them would be started; define a device (primitive NAME stonith:AGENT ...), or accept the risk with \"property fencing-enabled=false\""}},
 		{"unknown agent", off + "primitive a ocf:test:None", []string{"error: primitive a: there is no agent ocf:test:None; \"crm ra list ocf\" lists those of this node"}},
 		{"unknown agent with a neighbour", off + "primitive a ocf:test:Knwon", []string{"error: primitive a: there is no agent ocf:test:Knwon; did you mean ocf:test:Known? \"crm ra list ocf\" lists those of this node"}},
+		{"agent of an image", off + "primitive a ocf:test:None\nbundle b podman image=i network control-port=3122 primitive a", []string{
+			"warning: primitive a: this node has no agent ocf:test:None, so the parameters are not checked; the image of its bundle must have it"}},
+		{"agent of a guest", off + "primitive a ocf:test:None\nprimitive vm lsb:x meta remote-node=g", []string{
+			"warning: primitive a: this node has no agent ocf:test:None, so the parameters are not checked; that is right if it is to run on remote nodes or guests only"}},
+		{"misspelt agent beside a guest", off + "primitive a ocf:test:Knwon\nprimitive vm lsb:x meta remote-node=g", []string{
+			"error: primitive a: there is no agent ocf:test:Knwon; did you mean ocf:test:Known? \"crm ra list ocf\" lists those of this node"}},
 		{"unknown fence agent", off + "primitive a stonith:fence_none", []string{"error: primitive a: there is no agent stonith:fence_none; \"crm ra list stonith\" lists those of this node"}},
 		{"template of units", off + "primitive a systemd:x@", []string{"error: primitive a: systemd:x@ is a template of units, which cannot be started; name an instance of the template: systemd:x@NAME"}},
 		{"unknown operation", off + "primitive a ocf:test:Known params ip=1 op monitr interval=10s op notify interval=0", []string{"warning: primitive a: agent ocf:test:Known has no operation \"monitr\"; did you mean \"monitor\"?"}},
