@@ -35,52 +35,63 @@ type fleet struct {
 func fleetNode(i int) string       { return fmt.Sprintf("f%04d", i) }
 func fleetService(i, k int) string { return fmt.Sprintf("f%04d-%02d", i, k) }
 
-// definition gives each service its own node and the next one, and keeps all other resources away from the fleet.
-func (f *fleet) definition() string {
-	var resources, constraints strings.Builder
+// connections defines the connections of the fleet, and keeps all other resources away from it.
+func (f *fleet) connections() (resources, constraints string) {
+	var all, set strings.Builder
 	for i := range f.size {
-		fmt.Fprintf(&resources, `<primitive id="%s" class="ocf" provider="pacemaker" type="remote"><operations>`+
+		fmt.Fprintf(&all, `<primitive id="%s" class="ocf" provider="pacemaker" type="remote"><operations>`+
 			`<op id="%[1]s-mon" name="monitor" interval="60s" timeout="30s"/></operations>`+
 			`<meta_attributes id="%[1]s-m"><nvpair id="%[1]s-s" name="resource-stickiness" value="100"/></meta_attributes></primitive>`, fleetNode(i))
+	}
+	for _, r := range f.w.newestState().Document.Config.Resources {
+		fmt.Fprintf(&set, `<resource_ref id="%s"/>`, r.ID)
+	}
+	return all.String(), `<rsc_location id="members" resource-discovery="never"><resource_set id="members-set">` + set.String() +
+		`</resource_set><rule id="members-r" score="-INFINITY"><expression id="members-e" attribute="#kind" operation="ne" value="cluster"/></rule></rsc_location>`
+}
+
+// services defines those of some nodes. Each may run on its own node and on the next one.
+func (f *fleet) services(from, to int) (resources, constraints string) {
+	var all, locations strings.Builder
+	for i := from; i < to; i++ {
 		var set strings.Builder
 		for k := range servicesOfRemote {
-			resources.WriteString(strings.Replace(primitive(fleetService(i, k)), `interval="2s"`, `interval="60s"`, 1))
+			all.WriteString(strings.Replace(primitive(fleetService(i, k)), `interval="2s"`, `interval="60s"`, 1))
 			fmt.Fprintf(&set, `<resource_ref id="%s"/>`, fleetService(i, k))
 		}
 		for next, score := range []int{200, 100} {
-			fmt.Fprintf(&constraints, `<rsc_location id="on-%d-%d" node="%s" score="%d" resource-discovery="exclusive">`+
+			fmt.Fprintf(&locations, `<rsc_location id="on-%d-%d" node="%s" score="%d" resource-discovery="exclusive">`+
 				`<resource_set id="on-%[1]d-%[2]d-set">%[5]s</resource_set></rsc_location>`, i, next, fleetNode((i+next)%f.size), score, set.String())
 		}
 	}
-	constraints.WriteString(`<rsc_location id="members" resource-discovery="never"><resource_set id="members-set">`)
-	for _, r := range f.w.newestState().Document.Config.Resources {
-		fmt.Fprintf(&constraints, `<resource_ref id="%s"/>`, r.ID)
-	}
-	constraints.WriteString(`</resource_set><rule id="members-r" score="-INFINITY">` +
-		`<expression id="members-e" attribute="#kind" operation="ne" value="cluster"/></rule></rsc_location>`)
-	return `<cib validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0"><configuration><crm_config/><nodes/><resources>` +
-		resources.String() + `</resources><constraints>` + constraints.String() + `</constraints></configuration><status/></cib>`
+	return all.String(), locations.String()
 }
 
+// nodesOfChange is for how many nodes one change adds services. All would not fit into an entry of the log.
+const nodesOfChange = 250
+
 func (f *fleet) configure() {
+	f.add(f.connections())
+	for from := 0; from < f.size; from += nodesOfChange {
+		f.add(f.services(from, min(from+nodesOfChange, f.size)))
+	}
+}
+
+// add makes one change, and waits for it.
+func (f *fleet) add(resources, constraints string) {
 	w := f.w
-	doc, _, err := cibxml.Read([]byte(f.definition()))
+	doc, _, err := cibxml.Read([]byte(`<cib validate-with="pacemaker-3.9"><configuration><resources>` + resources + `</resources><constraints>` +
+		constraints + `</constraints></configuration></cib>`))
 	if w.want(err == nil, "the definition of the fleet: %v", err); err != nil {
 		return
 	}
-	var changes []cib.Change
-	for _, r := range doc.Config.Resources {
-		changes = append(changes, cib.Change{Kind: cib.KindResource, ID: r.ID, Object: &cib.Object{Resource: r}})
-	}
-	for i := range doc.Config.Constraints {
-		c := &doc.Config.Constraints[i]
-		changes = append(changes, cib.Change{Kind: cib.KindConstraint, ID: c.ID, Object: &cib.Object{Constraint: c}})
-	}
-	based := map[string]uint64{}
+	changes, based := cib.Diff(&cib.Document{}, doc), map[string]uint64{}
 	for i := range changes {
 		based[changes[i].Key()] = 0
 	}
+	want := len(w.newestState().Document.Config.Resources) + len(doc.Config.Resources)
 	w.operator.once("fleet", &command.Entry{Kind: command.KindConfig, Config: &command.Config{Changes: changes, Based: based}})
+	f.await("the change is stored", func() bool { return len(w.newestState().Document.Config.Resources) == want })
 }
 
 // await runs until something holds, and returns how long that took.
@@ -140,8 +151,10 @@ func (f *fleet) play(w *world) {
 		w.run(w.now + 20*time.Millisecond)
 	}
 	f.await("all have joined", func() bool { return len(w.newestState().Remotes) == f.size })
+	configured := w.now
 	f.configure()
-	f.up = f.await("all services run", f.allServe)
+	f.await("all services run", f.allServe)
+	f.up = w.now - configured
 	f.await("the cluster rests", f.atRest)
 
 	index, began := w.newestState().Index, time.Now()

@@ -45,21 +45,17 @@ func (w *world) relocate(r heldBy) {
 	}, nil)
 }
 
-// wanted is the place that the configuration has for a resource.
-func wanted(s *command.State, resource string) (place string) {
-	cib.EachResource(&s.Document.Config, func(r, _ *cib.Resource) {
-		if serviceOf(r.ID) == resource && len(r.Params) > 0 {
-			place = r.Params[0].Pairs[0].Value
-		}
-	})
-	return place
-}
-
 // misplaced names a service that is not where the configuration says; "" = there is none.
 func (w *world) misplaced(s *command.State) string {
+	wanted := map[string]string{}
+	cib.EachResource(&s.Document.Config, func(r, _ *cib.Resource) {
+		if len(r.Params) > 0 {
+			wanted[serviceOf(r.ID)] = r.Params[0].Pairs[0].Value
+		}
+	})
 	for _, m := range w.hosts() {
 		for _, name := range sortedServices(m) {
-			if v := m.services[name]; v.active && v.where != wanted(s, name) {
+			if v := m.services[name]; v.active && v.where != wanted[name] {
 				return name + " on " + m.name + " is at " + v.where
 			}
 		}

@@ -2,7 +2,7 @@ package controller
 
 import (
 	"hash/fnv"
-	"slices"
+	"maps"
 	"strings"
 
 	"github.com/quorate/quorate/crm/store/command"
@@ -42,11 +42,15 @@ func (l *Leader) stands(graph *transition.Graph, finished []command.Finished) {
 		if t.kept == nil {
 			t.kept = map[string]bool{}
 		}
+		var migrating map[string]bool
+		if len(t.kept) > 0 {
+			migrating = l.migrating(t)
+		}
 		for name := range t.kept {
 			switch w := wishes[l.family(name)]; {
 			case w != nil && w.same():
 				l.inTransition[name] = true
-			case l.migrates(t, name):
+			case migrating[name]:
 				l.inTransition[name], l.arriving[name] = true, true
 			default:
 				delete(t.kept, name)
@@ -64,31 +68,41 @@ func (t *tail) onlyKept() {
 // arrived are the resources of which an operation of a live migration has ended since the question was asked. The answer found them between two
 // nodes, and may stop them on both: what is left of the migration is done, and where they belong is decided anew.
 func (l *Leader) arrived(finished []command.Finished) map[string]bool {
-	names := map[string]bool{}
+	ended, names := map[string]bool{}, map[string]bool{}
 	for i := range finished {
-		f := &finished[i]
-		if name := familyName(f.Resource); f.Expected && (f.Task == "stop" || f.Task == "migrate_from") &&
-			slices.ContainsFunc(l.tails, func(t *tail) bool { return l.migrates(t, name) }) {
-			names[name] = true
+		if f := &finished[i]; f.Expected && (f.Task == "stop" || f.Task == "migrate_from") {
+			ended[familyName(f.Resource)] = true
+		}
+	}
+	if len(ended) == 0 {
+		return names
+	}
+	for _, t := range l.tails {
+		for name := range l.migrating(t) {
+			if ended[name] {
+				names[name] = true
+			}
 		}
 	}
 	return names
 }
 
-// migrates reports whether a resource is on its way between two nodes that are there.
-func (l *Leader) migrates(t *tail, name string) bool {
-	left, under := false, false
+// migrating finds the resources that are on their way between two nodes that are there.
+func (l *Leader) migrating(t *tail) map[string]bool {
+	names, broken := map[string]bool{}, map[string]bool{}
 	for a, state := range t.progress.All() {
-		if a.Resource == nil || familyName(a.Resource.ID) != name || a.Task != "migrate_to" && a.Task != "migrate_from" {
+		if a.Resource == nil || a.Task != "migrate_to" && a.Task != "migrate_from" {
 			continue
 		}
-		if m := l.state.Node(a.Node); m == nil || !m.Online || state == transition.Ended {
-			return false
+		switch name, m := familyName(a.Resource.ID), l.state.Node(a.Node); {
+		case m == nil || !m.Online || state == transition.Ended:
+			broken[name] = true
+		case state == transition.Running, a.Task == "migrate_to" && state == transition.Confirmed:
+			names[name] = true
 		}
-		under = under || state == transition.Running
-		left = left || a.Task == "migrate_to" && state == transition.Confirmed
 	}
-	return under || left
+	maps.DeleteFunc(names, func(name string, _ bool) bool { return broken[name] })
+	return names
 }
 
 // wish compares what is still to be done for a family with what a new decision wants.

@@ -14,7 +14,7 @@ const maxWaiting = 2 * command.MaxPending
 
 // passOn sends the actions that the stream has not had.
 func (r *Relay) passOn(c *connection, pending []*command.Pending) {
-	if !r.w.Quorate || c.stream == 0 || c.stopped || !r.admitted(r.w.State, c) {
+	if len(pending) == 0 || !r.w.Quorate || c.stream == 0 || c.stopped || !r.admitted(r.w.State, c) {
 		return
 	}
 	var list []Action

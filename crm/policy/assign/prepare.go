@@ -36,21 +36,18 @@ func Prepare(c *model.Cluster) {
 	for _, r := range c.All {
 		a.stick(r)
 	}
-	var special []*model.Resource
-	for _, top := range c.Resources {
-		if launchesOrExcludes(top) {
-			special = append(special, top)
-		}
-	}
-	for _, n := range c.Nodes {
-		concerned := special
-		if len(n.FailureAttributes) > 0 {
-			concerned = c.Resources
-		}
-		for _, top := range concerned {
-			forPrimitives(top, func(r *model.Resource) { a.banFailed(r, n) })
-			a.banUndiscovered(top, n)
-		}
+	failing := slices.DeleteFunc(slices.Clone(c.Nodes), func(n *model.Node) bool { return len(n.FailureAttributes) == 0 })
+	for _, top := range c.Resources { // resource by resource, since the tables of many do not fit into a processor's cache
+		forPrimitives(top, func(r *model.Resource) {
+			nodes := failing
+			if len(r.Launched) > 0 {
+				nodes = c.Nodes
+			}
+			for _, n := range nodes {
+				a.banFailed(r, n)
+			}
+		})
+		a.banUndiscovered(top)
 	}
 	for _, top := range c.Resources {
 		a.internal(top)
@@ -59,12 +56,6 @@ func Prepare(c *model.Cluster) {
 		r.ThisWith = sortedColocations(r.ThisWith, true)
 		r.WithThis = sortedColocations(r.WithThis, false)
 	}
-}
-
-// launchesOrExcludes reports whether r or a descendant runs others inside itself or has exclusive discovery. Only then can banFailed or
-// banUndiscovered close a node on which nothing failed.
-func launchesOrExcludes(r *model.Resource) bool {
-	return len(r.Launched) > 0 || r.ExclusiveDiscovery || slices.ContainsFunc(r.Children, launchesOrExcludes)
 }
 
 // locate applies a location constraint to r (docs/policy/placement.md 2.2). zero makes the nodes known without a score.
@@ -174,18 +165,23 @@ func overThreshold(c *model.Cluster, r *model.Resource, n *model.Node) bool {
 	return count > 0 && count >= r.MigrationThreshold
 }
 
-// banUndiscovered forbids n where a resource with exclusive discovery is not discovered (docs/policy/placement.md 2.5). What is said of
+// banUndiscovered forbids the nodes on which a resource with exclusive discovery is not discovered (docs/policy/placement.md 2.5). What is said of
 // one member of a group closes nothing: the member goes where the group goes.
-func (a *assigner) banUndiscovered(r *model.Resource, n *model.Node) {
+func (a *assigner) banUndiscovered(r *model.Resource) {
 	member := r.Parent != nil && r.Parent.Kind == cib.Group
 	if r.ExclusiveDiscovery && !member || r.Top(false).ExclusiveDiscovery {
-		if e := r.Allowed.At(n); e.Present && e.Discovery != model.DiscoverExclusive {
-			add(r.Own(), n, model.MinInfinity)
-			a.origin(r, n, model.Origin{Kind: model.OriginDiscovery, ID: "resource-discovery", Number: model.MinInfinity})
+		table := r.Own()
+		for _, n := range a.c.Nodes {
+			if e := table.At(n); e.Present && e.Discovery != model.DiscoverExclusive {
+				table[n.Index].Score = model.MinInfinity
+				if a.c.Trace.Reasons { // asked here, since this runs for each pair of a resource and a node
+					a.origin(r, n, model.Origin{Kind: model.OriginDiscovery, ID: "resource-discovery", Number: model.MinInfinity})
+				}
+			}
 		}
 	}
 	for _, child := range r.Children {
-		a.banUndiscovered(child, n)
+		a.banUndiscovered(child)
 	}
 }
 

@@ -21,6 +21,7 @@ func (s *scheduler) probes() {
 	s.restricted = slices.ContainsFunc(c.Locations, func(l *model.Location) bool { return l.Discovery == model.DiscoverNever }) ||
 		slices.ContainsFunc(c.Nodes, func(n *model.Node) bool { return n.Kind != model.ClusterNode })
 	var steps []probeStep
+	var concerning stepsByNode
 	for _, n := range c.Nodes {
 		if !n.Online {
 			if n.Kind == model.RemoteNode && action.ConnectionState(c, n) == action.StateFailed {
@@ -31,7 +32,7 @@ func (s *scheduler) probes() {
 		if n.Unclean || n.ProbesDisabled {
 			continue
 		}
-		for i := range steps {
+		for _, i := range concerning.of(n) {
 			if step := &steps[i]; step.single != nil {
 				s.probe(step.single, n)
 			} else {
@@ -43,6 +44,7 @@ func (s *scheduler) probes() {
 				s.probe(r, n)
 			}
 			steps = s.probeSteps(make([]probeStep, 0, 8), c.Resources)
+			concerning = s.sortSteps(steps)
 		}
 	}
 	for i := range steps {
@@ -59,6 +61,53 @@ func (s *scheduler) probes() {
 type probeStep struct {
 	single *model.Resource
 	rows   model.Abreast
+}
+
+// stepsByNode says which steps concern a node, by their numbers. Among many nodes a resource is often looked for on a few.
+type stepsByNode struct {
+	all  []int
+	few  map[int][]int // by Node.Index
+	last []int         // the answer before, whose room is used again
+}
+
+// fewNodes is the part of the nodes up to which a resource is listed with each of them.
+const fewNodes = 4
+
+func (s *scheduler) sortSteps(steps []probeStep) stepsByNode {
+	by := stepsByNode{few: map[int][]int{}}
+	var on []*model.Node
+	for i := range steps {
+		r := steps[i].single
+		if r == nil || r.Kind != cib.Primitive || s.everywhere(r) {
+			by.all = append(by.all, i)
+			continue
+		}
+		on = on[:0]
+		for _, n := range s.c.Nodes {
+			if Discovered(r, n) {
+				on = append(on, n)
+			}
+		}
+		if len(on)*fewNodes > len(s.c.Nodes) {
+			by.all = append(by.all, i)
+			continue
+		}
+		for _, n := range on {
+			by.few[n.Index] = append(by.few[n.Index], i)
+		}
+	}
+	return by
+}
+
+// of returns the steps for a node in their order. The list holds until the next call.
+func (by *stepsByNode) of(n *model.Node) []int {
+	few := by.few[n.Index]
+	if len(few) == 0 {
+		return by.all
+	}
+	by.last = append(append(by.last[:0], by.all...), few...)
+	slices.Sort(by.last)
+	return by.last
 }
 
 // probeSteps appends the steps for resources that have been probed on one node.

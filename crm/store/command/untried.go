@@ -67,17 +67,23 @@ func (n *State) tried(finished []Finished) {
 	if len(n.Untried) == 0 {
 		return
 	}
-	works := map[string]bool{}
+	var works []int
 	for i := range finished {
 		f := &finished[i]
 		runs := f.Task == "start" || f.Task == "migrate_from" || f.IntervalMS > 0 && f.Task == "monitor" && (f.ExpectedRC == rcOK || f.ExpectedRC == rcPromoted)
-		if _, is := n.untried(&f.Pending); is && runs && f.Expected {
-			works[configuredID(f.Resource)] = true
+		if at, is := n.untried(&f.Pending); is && runs && f.Expected {
+			works = append(works, at)
 		}
 	}
-	if len(works) > 0 {
-		n.Untried = slices.DeleteFunc(slices.Clone(n.Untried), func(u Untried) bool { return works[u.Resource] })
+	if len(works) == 0 {
+		return
 	}
+	slices.Sort(works)
+	list, from := make([]Untried, 0, len(n.Untried)-1), 0
+	for _, at := range slices.Compact(works) {
+		list, from = append(list, n.Untried[from:at]...), at+1
+	}
+	n.Untried = append(list, n.Untried[from:]...)
 }
 
 // limitFencing takes the failure op of the operation p before it enters the history h. The first failure of an untried definition that calls
