@@ -317,13 +317,16 @@ def cable(d: Database) -> Outcome:
 
 
 def no_quorum(d: Database) -> Outcome:
-    """The power switch is slow, so the host that is cut off stops its container first. The database is stopped by its agent."""
-    since, name = time.time(), d.primary()[0].name
-    d.lab.fence_seconds = 15
+    """The power switch is slow, so the host that is cut off stops its container first. The agent demotes the database, and tells it to stop.
+    That waits 10 s for the replicas, which is as long as podman waits for the container."""
+    since, (m, container) = time.time(), d.primary()
+    name = m.name
+    d.lab.fence_seconds = 25
     outcome = cable(d)
     d.lab.fence_seconds = 0
-    steps = [r[1:3] for t, *r in scenario.Scenario.records(d) if t > since and r[0] == name and r[3] in ("0", "off")]
-    expect(["redis", "stop"] in steps[:steps.index(["-", "power"])], f"on {name} there were only {steps}")
+    steps = [r[1:] for t, *r in scenario.Scenario.records(d) if t > since and r[0] == name]
+    want = [["redis", "demote", "0"], ["redis", "stop", "begins"], [container, "stop", "0"], ["-", "power", "off"]]
+    expect([step for step in steps if step in want] == want, f"on {name} there were {steps}")
     return outcome
 
 

@@ -186,7 +186,7 @@ func (p *player) record(ctx context.Context, step twin.Step) (twin.Outcome, erro
 func (p *player) carryOut(ctx context.Context, step twin.Step) (output string, err error) {
 	switch step.Verb {
 	case "$":
-		return p.shell(step.Args[0] + "\necho \"exit $?\"")
+		return p.shell(step.Script())
 	case "crash":
 		return "", p.crash(step.Args[0])
 	case "fail":

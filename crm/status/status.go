@@ -554,12 +554,12 @@ func (p *printer) primitive(r *model.Resource, name string, node *model.Node) st
 	if flags := p.flags(r, node); len(flags) > 0 {
 		b.WriteString(" (" + strings.Join(flags, ", ") + ")")
 	}
-	switch d, several := r.Meta["description"], len(r.Active) > 1 && !p.plain; {
-	case d == "":
+	switch several := len(r.Active) > 1 && !p.plain; {
+	case r.Config == nil || r.Config.Description == "":
 	case p.o.OldWords && (several || p.plain):
-		b.WriteString(" " + d)
-	case several || p.o.Descriptions:
-		b.WriteString(" (" + d + ")")
+		b.WriteString(" " + r.Config.Description)
+	case several || p.o.Descriptions || !p.o.OldWords && (p.plain || p.o.Detail):
+		b.WriteString(" (" + r.Config.Description + ")")
 	}
 	if len(r.Active) > 1 && !p.plain {
 		list := make([]string, len(r.Active))

@@ -48,7 +48,7 @@ func (d Difference) String() string {
 	if d.Kind == KindOutput {
 		theirs, ours := strings.Split(d.Theirs, "\n"), strings.Split(d.Ours, "\n")
 		if missing, added := without(theirs, ours), without(ours, theirs); len(missing)+len(added) > 0 {
-			return fmt.Sprintf("lines of the output: Pacemaker %q, Quorate %q", missing, added)
+			return fmt.Sprintf("%s, lines that differ: Pacemaker %q, Quorate %q", what, missing, added)
 		}
 	}
 	return fmt.Sprintf("%s: Pacemaker %q, Quorate %q", what, d.Theirs, d.Ours)
@@ -149,7 +149,14 @@ func (p *stepPair) compare() []Difference {
 		p.note(Difference{Kind: KindRest, Theirs: "waited for: " + p.theirs.Restless, Ours: p.ours.Restless})
 		return p.found
 	}
-	p.note(Difference{Kind: KindOutput, Theirs: p.theirs.Output, Ours: p.ours.Output})
+	theirOutputs, ourOutputs := byCommand(p.theirs.Output, p.ours.Output)
+	for i := range theirOutputs {
+		d := Difference{Kind: KindOutput, Theirs: theirOutputs[i], Ours: ourOutputs[i]}
+		if command, _, _ := strings.Cut(d.Ours, "\n"); i > 0 {
+			d.Subject = command
+		}
+		p.note(d)
+	}
 	p.noteSets(KindFenced, fenced(p.theirs), fenced(p.ours))
 	p.noteSets(KindPlacement, p.theirs.Services, p.ours.Services)
 	matches := p.compareCalls()
@@ -277,13 +284,19 @@ func (p *stepPair) compareCall(m match) {
 		p.note(Difference{Kind: KindEnvironment, Subject: name, Call: m.ours, TheirCall: m.theirs,
 			Theirs: value(m.theirs, name), Ours: value(m.ours, name)})
 	}
-	theirs, ours := strings.Split("\n"+m.theirs.Tools, "\n$ "), strings.Split("\n"+m.ours.Tools, "\n$ ")
-	if len(theirs) != len(ours) {
-		theirs, ours = []string{m.theirs.Tools}, []string{m.ours.Tools}
-	}
+	theirs, ours := byCommand("\n"+m.theirs.Tools, "\n"+m.ours.Tools)
 	for i := range theirs {
 		p.note(Difference{Kind: KindTools, Call: m.ours, TheirCall: m.theirs, Theirs: theirs[i], Ours: ours[i]})
 	}
+}
+
+// byCommand splits two outputs at the lines that show a command. Outputs with different numbers of commands stay whole.
+func byCommand(a, b string) (partsOfA, partsOfB []string) {
+	partsOfA, partsOfB = strings.Split(a, "\n$ "), strings.Split(b, "\n$ ")
+	if len(partsOfA) != len(partsOfB) {
+		return []string{a}, []string{b}
+	}
+	return partsOfA, partsOfB
 }
 
 // compareOrder notes each call that waited for another on Pacemaker and did not on Quorate.

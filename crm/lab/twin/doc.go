@@ -9,6 +9,7 @@
 //	remote                   in the head: one more machine, nX at 10.77.0.X, is a remote node; configure its connection
 //	differs KIND...          in the head: the scenario is a control, and these kinds of differences must be found
 //	$ COMMAND                a shell command on the first machine that is up; $STACK is pacemaker or quorate
+//	+ COMMAND                one more command of that step, which does not wait for the rest
 //	crash SERVICE            its promoted instance ends, or else the one on the first machine
 //	fail SERVICE OP RC [N]   the next such operation, on machine N or any, ends with RC, or hangs if that is "hang"
 //	poweroff N, cut N        the machine loses its power, or its network

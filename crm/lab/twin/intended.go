@@ -61,6 +61,7 @@ var intended = []struct {
 	{"no promotion before the probes", promotedTwice},
 	{"a probe after a live migration", probedAfterMigration},
 	{"starts when the quorum is back", startedBeforeFencing},
+	{"an operation by hand", byHand},
 	{"variables on a remote node", variablesOnRemote},
 	{"tools on a remote node", toolsOnRemote},
 	{"the connection of a lost remote node", connectionOfOfflineNode},
@@ -118,6 +119,13 @@ func withoutReplies(p *stepPair, d Difference) bool {
 	}
 	return d.Kind == KindOutput && strings.Contains(d.Ours, "Cleaned up") &&
 		slices.Equal(lines(replies.ReplaceAllString(d.Theirs, "")), lines(ours))
+}
+
+// byHand matches the variables of an agent that a tool has asked for, and the name under which it is validated without a resource.
+func byHand(p *stepPair, d Difference) bool {
+	asked := strings.Contains(p.ours.Step, "--force-check")
+	ofResource := strings.HasPrefix(d.Subject, "OCF_RESKEY_") && !strings.HasPrefix(d.Subject, metaPrefix)
+	return asked && (d.Kind == KindEnvironment && !ofResource && !d.Call.routine() || d.Kind == KindCalls && d.Theirs+d.Ours == "validate-all")
 }
 
 func cleanupProbes(p *stepPair, d Difference) bool {

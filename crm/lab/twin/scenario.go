@@ -32,8 +32,20 @@ type Scenario struct {
 type Step struct {
 	Line string
 	Verb string
-	// Args are the words after the verb; the command of "$" is one.
+	// Args are the words after the verb; each command of "$" is one.
 	Args []string
+}
+
+// Script is what a step of commands runs. Its output has each exit code, and from the second command on each command, too.
+func (s Step) Script() string {
+	var script strings.Builder
+	for i, command := range s.Args {
+		if i > 0 {
+			fmt.Fprintf(&script, "printf '%%s\\n' '$ %s'\n", strings.ReplaceAll(command, "'", `'\''`))
+		}
+		fmt.Fprintf(&script, "%s\necho \"exit $?\"\n", command)
+	}
+	return script.String()
 }
 
 // ConfigurationFile is the name of the file, in the folder in which commands run, that the first step loads.
@@ -65,6 +77,9 @@ func (s *Scenario) parseLine(line string) error {
 	verb, rest, _ := strings.Cut(line, " ")
 	switch {
 	case line == "" || line[0] == '#':
+	case verb == "+" && len(s.Steps) > 1 && s.Steps[len(s.Steps)-1].Verb == "$":
+		last := &s.Steps[len(s.Steps)-1]
+		last.Args = append(last.Args, rest)
 	case len(s.Steps) > 0:
 		return s.parseStep(line)
 	case line == "steps":

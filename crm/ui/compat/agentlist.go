@@ -42,16 +42,16 @@ func agentNames(class string) ([]string, error) {
 func (o *output) showMetadata(name string) error {
 	ref, err := agents.ParseRef(name)
 	if err != nil {
-		return coded(exitUsage, "'%s' is not a valid agent specification: %w", name, err)
+		return coded(exitNoSuch, "'%s' is not a valid agent specification: %w", name, err)
 	}
 	data, err := askAgents(
 		func(ctx context.Context, c *client.Client) ([]byte, error) { return c.Metadata(ctx, name) },
 		func(ctx context.Context) ([]byte, error) { return localAgents().Metadata(ctx, ref) })
 	if errors.Is(err, fs.ErrNotExist) {
-		return coded(exitError, "Metadata query for %s failed: the agent is not installed", name)
+		err = errors.New("the agent is not installed")
 	}
 	if err != nil {
-		return err
+		return coded(exitNoSuch, "Metadata query for %s failed: %w", name, err)
 	}
 	o.printf("%s", data)
 	if o.xml != nil {
@@ -95,8 +95,12 @@ func (o *resourceOptions) agents() error {
 	}
 	slices.Sort(found)
 	found = slices.Compact(found)
-	if len(found) == 0 {
-		return coded(exitNoSuch, "No agents found for %s", o.argument)
+	switch {
+	case len(found) > 0:
+	case o.what == "agents":
+		return coded(exitError, "No agents found for %s", o.argument)
+	default:
+		return coded(exitNoSuch, "No OCF providers found for %s", o.argument)
 	}
 	o.list(o.what, strings.TrimSuffix(o.what, "s"), found)
 	return nil

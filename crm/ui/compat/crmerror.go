@@ -101,7 +101,7 @@ func crmError(stdio IO, args []string) int {
 			if err != nil {
 				return coded(exitUsage, "%q is not a number", text)
 			}
-			o.code(describeCode(table, n, exits, results), names, false)
+			o.code(describeCode(table, n, exits, results), names, o.f.io.verbose)
 		}
 		return nil
 	})

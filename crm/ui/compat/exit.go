@@ -21,6 +21,7 @@ const (
 	exitUsage         = 64
 	exitDataErr       = 65
 	exitNoInput       = 66
+	exitNoHost        = 68
 	exitUnavailable   = 69
 	exitCantCreate    = 73
 	exitIOErr         = 74

@@ -67,12 +67,12 @@ func TestAgents_WithoutDaemon(t *testing.T) {
 			code      int
 		}{
 			{"crm_resource --show-metadata ocf:own:Flag", `name="Flag"`, 0},
-			{"crm_resource --show-metadata ocf:own:Other", "", 1},
+			{"crm_resource --show-metadata ocf:own:Other", "", 105},
 			{"crm_resource --list-agents ocf:own", "Flag\n", 0},
 			{"crm_resource --list-ocf-providers", "own\n", 0},
 			{"crm_resource --validate --class ocf --provider own --agent Flag --option file=/x", "returned 0", 0},
 			{"crm_resource --validate --class ocf --provider own --agent Flag", "returned 6", 6},
-			{"stonith_admin --metadata --agent sync", "", 1}, // a program that is no fence agent is not run
+			{"stonith_admin --metadata --agent sync", "", 105}, // a program that is no fence agent is not run
 			{"pacemaker-schedulerd metadata", `<parameter name="stonith-enabled">`, 0},
 			{"pacemaker-fenced metadata", `<parameter name="pcmk_host_map">`, 0},
 			{"pacemaker-based", "", 64},

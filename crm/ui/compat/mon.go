@@ -123,7 +123,7 @@ func (o *monOptions) table() []option {
 		{short: 'X', long: "as-xml", help: "older XML, with the root element crm_mon", set: func(string) error { o.format, o.legacyXML = "xml", true; return nil }},
 		{short: 'N', long: "disable-ncurses", help: "the same as --output-as=text", set: func(string) error { o.format = "text"; return nil }},
 		{short: 'w', long: "web-cgi", help: "the same as --output-as=html --html-cgi", set: func(string) error { o.format, o.cgi = "html", true; return nil }},
-		{short: 'Q', long: "quiet", help: "accepted", set: func(string) error { return nil }},
+		{short: 'Q', long: "quiet", help: "no times in the summary", set: func(string) error { return o.include(false)("times") }},
 	}
 }
 

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -95,7 +94,7 @@ func (o *nodeOptions) run(rest []string) error {
 		}
 		return nil
 	}
-	return fmt.Errorf("node %s: %w", o.argument, errNotSet)
+	return coded(exitNoHost, "Node is not known to cluster")
 }
 
 // ownName is the name of this node, which a remote node knows without its cluster; "" = it cannot be had.

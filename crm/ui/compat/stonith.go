@@ -37,6 +37,9 @@ func stonithAdmin(stdio IO, args []string) int {
 	}
 	seconds := func(p *time.Duration) func(string) error {
 		return func(s string) error {
+			if s == "0" { // asks for the default
+				return nil
+			}
 			ms, err := cib.ParseTimeout(s)
 			*p = time.Duration(ms) * time.Millisecond
 			return err
