@@ -17,7 +17,7 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
-.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-bundles test-bundle-db test-remotes test-sites test-cloud test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-bundles test-bundle-db test-remotes test-guest test-sites test-cloud test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
 help: ## show this list
 	@echo "Quorate $(VERSION): targets"
@@ -66,6 +66,9 @@ test-bundle-db: build ## the guide to a database in a bundle, with Debian's podm
 test-remotes: build ## the guides to a remote node and a guest with PostgreSQL, and faults: needs root
 	@.ci/services/remotes.py
 	@.ci/services/guests.py
+
+test-guest: build ## a guest node in a real virtual machine, with libvirt and an emulated processor, and faults: needs root and an idle host
+	@.ci/services/linuxguest.py $(CASES)
 
 test-sites: build ## the guide to two sites with Debian 13's booth and an arbitrator, and faults: needs root (CASES="lose-site cold-start")
 	@.ci/services/sites.py $(CASES)

@@ -54,7 +54,7 @@ libvirtd --daemon
 QEMU_CONF = 'security_driver = "none"\nnamespaces = []\ncgroup_controllers = []\nremember_owner = 0\n'
 
 
-def fetch(folder: str) -> None:
+def fetch(folder: str, *more: str) -> None:
     """Unpacks the packages that this computer lacks. It needs the network, which a trial has not."""
     archives, root = f"{folder}/archives", f"{folder}/packages"
     os.makedirs(f"{archives}/partial")
@@ -64,7 +64,7 @@ def fetch(folder: str) -> None:
         os.mkdir(f"{root}/usr/{name}")
         os.symlink(f"usr/{name}", f"{root}/{name}")
     run("apt-get", "-qq", "install", "--download-only", "--no-install-recommends", "-o", "Debug::NoLocking=true",
-        "-o", f"Dir::Cache::archives={archives}", *PACKAGES, timeout=900)
+        "-o", f"Dir::Cache::archives={archives}", *PACKAGES, *more, timeout=900)
     for package in glob.glob(f"{archives}/*.deb"):
         run("bash", "-o", "pipefail", "-c", 'dpkg-deb --fsys-tarfile "$1" | tar -x --keep-directory-symlink -C "$2"', "-", package, root)
 

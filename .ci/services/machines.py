@@ -157,7 +157,7 @@ class Lab:
         os.chmod(f"{common}/ledger", 0o666)
         # One disk that all machines see, as a storage network gives it.
         with open(f"{folder}/image", "wb") as f:
-            f.truncate(64 << 20)
+            f.truncate(256 << 20)
         run("mkfs.ext4", "-q", f"{folder}/image")
         loop = run("losetup", "-f", "--show", f"{folder}/image").strip()
         self.image = open(loop, "rb")  # it is there until this process ends, however it ends

@@ -219,3 +219,18 @@ func TestRemote_WhoAskedForItsFencing(t *testing.T) {
 		})
 	})
 }
+
+// A guest that hangs while it boots is booted anew on the next host. A live migration would take it along as it is.
+func TestGuest_ThatDoesNotComeUp(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m, j := w.machineByName("g1"), w.watch(nil)
+		host := m.remote.host
+		m.noProcess = true
+		m.killRemote()
+		w.checks.provided["guested"] = 0 // it cannot work meanwhile
+		w.reach(45*time.Second, "the guest has moved", func() bool { return m.remote.host != host })
+		w.want(len(j.of("migrate_to", guestLauncher, "")) == 0, "it was migrated live")
+		m.noProcess = false
+		m.start()
+	})
+}

@@ -485,6 +485,9 @@ func (x *entries) apply(policy values.Policy, active bool) {
 			// The container may not be known to be active yet.
 			u.stopContainers = append(u.stopContainers, deferredStop{container: r.Launcher})
 		case r.Launcher != nil:
+			if r.RemoteNode != nil && r.RemoteNode.Live {
+				r.Launcher.NotMigratable = true // a guest whose daemon has not come up needs a boot
+			}
 			action.Stop(c, r.Launcher, n, false)
 		case active:
 			action.Stop(c, r, n, false)
