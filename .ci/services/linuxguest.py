@@ -78,7 +78,7 @@ def make_initramfs(root: str, packages: str, target: str) -> None:
             shutil.copy(f"{manual.TOP}/bin/{name}", f"{root}/usr/libexec/quorate", follow_symlinks=False)
             os.symlink(f"/usr/libexec/quorate/{name}", f"{root}/usr/sbin/{name}")
     for file, text in {"init": INIT, "etc/passwd": "quorate:x:898:898::/var/lib/quorate:/bin/false\n", "etc/group": "quorate:x:898:\n",
-                       "etc/redis.conf": "protected-mode no\nappendonly yes\nappendfsync always\n"}.items():
+                       "etc/redis.conf": "dir /var/lib/redis\nprotected-mode no\nappendonly yes\nappendfsync always\n"}.items():
         with open(f"{root}/{file}", "a") as f:
             f.write(text)
     os.chmod(f"{root}/init", 0o755)

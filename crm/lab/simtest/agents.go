@@ -68,6 +68,7 @@ func (m *machine) givenUp(other string) bool {
 
 // row is the ledger of one exclusive resource.
 type row struct {
+	sentTo string          // the target of the last live migration that has begun since the last start
 	active map[string]bool // by machine: between the acceptance of a start and its end
 	ready  bool            // the start has ended
 	// arrived is when it came by a live migration; 0 = it was started.
@@ -116,7 +117,7 @@ func (l *ledger) start(m *machine, resource string) {
 	if r.last != "" && r.last != m.name && !r.released && !r.off {
 		l.w.violate("I2", "%s starts on %s, but it was active last on %s and nothing proves that it is not any more", resource, m.name, r.last)
 	}
-	r.active[m.name], r.began = true, l.w.now
+	r.active[m.name], r.began, r.sentTo = true, l.w.now, ""
 	r.last, r.released, r.off, r.stopped, r.alone, r.ready, r.arrived = m.name, false, false, false, false, false, 0
 }
 
@@ -291,7 +292,7 @@ func (m *machine) run(p *process, req agents.Request) {
 		end = func() { m.demoted(s) }
 	case agents.OpMigrateTo:
 		target := w.machineByName(req.Meta["migrate_target"])
-		took = cmp.Or(w.migrates, took)
+		took, w.ledger.row(req.Resource).sentTo = cmp.Or(w.migrates, took), target.name
 		if req.Resource == guestLauncher {
 			w.machineByName("g1").pauseRemote(took)
 		}
@@ -306,6 +307,9 @@ func (m *machine) run(p *process, req agents.Request) {
 		}
 		r.outlives = func() { m.completeLater(s, new(bool), end) }
 	case agents.OpMigrateFrom:
+		if w.ledger.row(req.Resource).sentTo != m.name {
+			w.violate("I11", "%s is received on %s, and no live migration to there has begun since its start", req.Resource, m.name)
+		}
 		end = func() {
 			if !s.active {
 				ok = agents.RCGeneric

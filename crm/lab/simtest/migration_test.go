@@ -58,3 +58,31 @@ func TestMigration_AnotherTargetMeanwhile(t *testing.T) {
 		fail(t, simulate(t, cfg), cfg)
 	}
 }
+
+// The target of a migration is fenced, and the service starts on the source again. The target boots without a network, and probes by itself.
+// That must not pass for a probe from before the migration, which would then be completed while the service runs on its source.
+func TestMigration_TargetReturnsWithoutQuorum(t *testing.T) {
+	for _, nodes := range []int{2, 3} {
+		scriptedOf(t, nodes, func(w *world) {
+			source := w.holder("vm")
+			w.operator.ban("vm", source.name, true)
+			w.run(w.now + 10*time.Second)
+			target := w.holder("vm")
+			w.operator.ban("vm", "", false)
+			for _, m := range w.machines {
+				if m != source && m != target {
+					w.operator.standby(m.name, true)
+				}
+			}
+			w.dark(target)
+			w.reach(time.Minute, "vm runs on its source again", func() bool { return source.service("vm").settled })
+			w.cutAll(20*time.Second, false, target)
+			w.lit(target)
+			stops := source.service("vm").stops
+			w.run(w.now + 19*time.Second)
+			w.prefer("vm", source.name)
+			w.run(w.now + 20*time.Second)
+			w.want(source.service("vm").stops == stops, "vm was stopped on %s", source.name)
+		})
+	}
+}

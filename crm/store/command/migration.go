@@ -41,7 +41,7 @@ func (s *State) migrations(ed *cib.Editor) {
 				case op.Operation == "migrate_from":
 					return op.CallID < last
 				}
-				return op.CallID < newest.CallID && (over(&before, h.ID, &op, &newest) || s.settled(h.ID, nodes[i].Name, op.MigrateTarget))
+				return op.CallID < newest.CallID && (over(&before, h.ID, &op, &newest) || s.settled(h.ID, nodes[i].Name, op.MigrateTarget, &newest))
 			})
 			for x := range *ops {
 				if op := &(*ops)[x]; op.Operation == "migrate_to" && op.CallID >= 0 {
@@ -52,11 +52,12 @@ func (s *State) migrations(ed *cib.Editor) {
 	}
 }
 
-// settled reports whether the claims say that nothing is left to do for a live migration: the resource is not on its source any more, and
-// the target has shown what became of it.
-func (s *State) settled(resource, source, target string) bool {
+// settled reports whether the claims say that nothing is left to do for a live migration: the resource has left its source, where newest may have
+// brought it anew since, and the target has shown what became of it.
+func (s *State) settled(resource, source, target string, newest *cib.HistoryOp) bool {
 	arrived := s.Claim(resource, target)
-	return s.Feature >= Level4 && !s.Claim(resource, source).Holds() && (!arrived.Holds() || arrived.Source != source)
+	left := !s.Claim(resource, source).Holds() || newest.Operation == "start" || newest.Operation == "migrate_from"
+	return s.Feature >= Level4 && left && (!arrived.Holds() || arrived.Source != source)
 }
 
 // acts reports whether an entry is of an operation that changes whether a resource is active.
