@@ -73,3 +73,11 @@ func ActiveNodes(c *model.Cluster, id string) (names []string) {
 	slices.Sort(names)
 	return slices.Compact(names)
 }
+
+// WhyUnmanaged says why the cluster does nothing with a primitive that is not managed.
+func WhyUnmanaged(r *model.Resource) string {
+	if r.Blocked && r.Failed {
+		return "blocked after a failure"
+	}
+	return "unmanaged or in maintenance"
+}

@@ -115,6 +115,9 @@ func (b backend) Join(ctx context.Context, r api.JoinRequest) error {
 }
 
 func (b backend) Stop(ctx context.Context, actor string, all bool) (api.StopReply, error) {
+	if r := b.p.currentRemote(); r != nil {
+		return r.stopInOrder(ctx, all)
+	}
 	d := b.p.current()
 	if d == nil {
 		return api.StopReply{}, syscall.Kill(os.Getpid(), syscall.SIGTERM) // there is nothing to leave

@@ -84,6 +84,26 @@ func TestLive_RemoteNodeSpeaksForItselfAlone(t *testing.T) {
 	}
 }
 
+// The answer to a stop comes when the cluster has released the node, so that the machine may be switched off then.
+func TestLive_RemoteNodeStopsInOrder(t *testing.T) {
+	t.Parallel()
+	alpha := newMachine(t)
+	alpha.runs()
+	foundWithoutFencing(t, alpha)
+	r, _ := joinRemoteNode(t, alpha, "far")
+	awaitRemoteNodes(t, alpha, 1)
+	if _, err := r.client().Leave(t.Context(), true); err == nil {
+		t.Error("the remote node takes the order to stop the cluster")
+	}
+	_, err := r.client().Leave(t.Context(), false)
+	must(t, err)
+	s, err := alpha.client().State(t.Context(), false)
+	must(t, err)
+	if far := s.Remote("far"); !far.Vacant() {
+		t.Errorf("the stop has been answered, and the cluster has %+v", far)
+	}
+}
+
 // usage gives the processor time of a runner and its node process, and their private memory in bytes.
 func (d *daemonProcess) usage(b *testing.B) (spent time.Duration, memory int) {
 	runner := d.cmd.Process.Pid

@@ -31,6 +31,29 @@ func (d *instance) stopInOrder(ctx context.Context, actor string, all bool) (api
 	}
 }
 
+// stopInOrder returns when the cluster has released the remote node, or no member has come to do that.
+func (r *remoteNode) stopInOrder(ctx context.Context, all bool) (api.StopReply, error) {
+	if all {
+		return api.StopReply{}, &server.StateError{Message: "a remote node cannot stop the cluster", Hint: "give the command on a member"}
+	}
+	r.leave()
+	select {
+	case <-r.ctx.Done():
+	case <-ctx.Done():
+		return api.StopReply{}, ctx.Err()
+	}
+	if err := context.Cause(r.ctx); !errors.Is(err, errLeft) {
+		return api.StopReply{}, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.n.InUse() {
+		return api.StopReply{}, &server.StateError{Message: "the daemon ends, but no member has connected to stop the resources here: they may still run",
+			Hint: `"crm status" on a member shows them; the cluster fences this node for them`}
+	}
+	return api.StopReply{Node: r.id.Node}, nil
+}
+
 func (d *instance) proposeStopAll(ctx context.Context, actor string) error {
 	s, err := d.loop.State(ctx, true)
 	if err != nil {

@@ -63,15 +63,20 @@ func Read(in Input) (*model.Cluster, error) {
 	return shown(in, false)
 }
 
-// shown has a guest as offline until it has answered. To a decision it is online as soon as its connection is being started.
+// shown has a node of a live cluster as offline, or as pending if it runs something, until it has answered. To a decision it is online as soon
+// as its connection is being started.
 func shown(in Input, statusOnly bool) (*model.Cluster, error) {
 	c, err := unpacked(in, statusOnly)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range c.Nodes {
-		if n.Vacant && n.Connection != nil && n.Connection.PendingTask == "start" {
+		switch {
+		case !n.Live || n.Connection == nil || n.Connection.PendingTask != "start":
+		case n.Vacant:
 			n.Online = false
+		default:
+			n.Pending = n.Online
 		}
 	}
 	return c, nil

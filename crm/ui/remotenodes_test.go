@@ -104,6 +104,7 @@ func TestRemoteNodes_Commands(t *testing.T) {
 		{[]string{"crm node show g"}, "guest of vm on c, connected by c", false},
 		{[]string{"crm cluster status"}, "r     remote  online  b", false},
 		{[]string{"crm resource failcount far show r"}, "value=0", false},
+		{[]string{"crm_resource --refresh -r vm -N c"}, "Cleaned up g on c", false},
 		{[]string{"crm fence history r"}, "", false},
 		{[]string{"stonith_admin --list r"}, "power", false},
 		{[]string{"crm explain far"}, "r is a remote node, and its connection is wanted on b", false},

@@ -165,7 +165,7 @@ func (o *Outlook) guestDown(n *model.Node) []notice {
 		out.Do = "Fix the cause, then have the cluster forget the failure: crm resource cleanup " + launcher.Top(true).ID
 	case !launcher.Managed:
 		out.Level, out.What = levelAct, n.Name+" is not connected"
-		out.Does, out.Do = "Nothing, since "+launcher.ID+" is unmanaged or in maintenance.", "Look at it, or have it managed again."
+		out.Does, out.Do = "Nothing, since "+launcher.ID+" is "+admin.WhyUnmanaged(launcher)+".", "See what to do: crm explain "+launcher.ID
 	case n.Reset || n.Connection.Failed:
 		out.What = n.Name + " has failed"
 		out.Does = "It recovers what ran there once " + launcher.ID + " is known to have stopped, so that nothing runs twice."

@@ -179,15 +179,16 @@ func Merge(records ...[]api.Incident) []api.Incident {
 }
 
 // includes reports whether a later incident is only the end of an earlier one. A node that joins during a recovery has not
-// seen its beginning, and takes the next failure for a new incident. Two records of one failure are told from two failures
+// seen its beginning, and takes the next failure or fencing for a new incident. Two records of one failure are told from two failures
 // by their times, which for separate incidents are at least quiet apart.
 func includes(earlier, later *api.Incident) bool {
-	if earlier.Partial || earlier.Observer == later.Observer || len(later.Nodes) > 0 {
+	another := func(n api.IncidentNode) bool { return !hasStep(later, api.TaskFencing, n.Name) }
+	if earlier.Partial || earlier.Observer == later.Observer || slices.ContainsFunc(later.Nodes, another) {
 		return false
 	}
 	found := false
 	for _, s := range later.Steps {
-		if s.Result != resultFailed {
+		if s.Result != resultFailed && s.Task != api.TaskFencing {
 			continue
 		}
 		found = slices.ContainsFunc(earlier.Steps, func(e api.IncidentStep) bool {

@@ -257,6 +257,9 @@ func TestMerge_LateObserver(t *testing.T) {
 	failure := func(node string, ms int) api.IncidentStep {
 		return api.IncidentStep{Task: "start", Resource: "pg", Node: node, Ended: at(ms), Result: resultFailed}
 	}
+	fencing := func(ms int) api.IncidentStep {
+		return api.IncidentStep{Task: api.TaskFencing, Node: "c", Ended: at(ms), Result: resultOK}
+	}
 	for name, row := range map[string]struct {
 		steps   []api.IncidentStep
 		partial bool
@@ -265,6 +268,8 @@ func TestMerge_LateObserver(t *testing.T) {
 		"the same failure":           {steps: []api.IncidentStep{failure("c", 6040)}, want: 1},
 		"the same again later":       {steps: []api.IncidentStep{failure("c", 12000)}, want: 2},
 		"and one more":               {steps: []api.IncidentStep{failure("c", 6040), failure("a", 7000)}, want: 2},
+		"the same fencing":           {steps: []api.IncidentStep{fencing(2020)}, want: 1},
+		"a later fencing":            {steps: []api.IncidentStep{fencing(9000)}, want: 2},
 		"the first record has a gap": {steps: []api.IncidentStep{failure("c", 6040)}, partial: true, want: 2},
 	} {
 		whole.Partial = row.partial

@@ -38,7 +38,7 @@ func forget(onlyFailed bool) func(context.Context, admin.Cluster, *Request) (*Re
 }
 
 // HistoryNames returns the names under which the history may know resources: their primitives, the numbered instances of
-// those, and what the cluster makes of a bundle. Without ids it returns the empty name, which stands for all.
+// those, and what the cluster makes of a bundle or a guest. Without ids it returns the empty name, which stands for all.
 func HistoryNames(v *admin.View, ids []string) ([]string, error) {
 	if len(ids) == 0 {
 		return []string{""}, nil
@@ -67,6 +67,9 @@ func HistoryNames(v *admin.View, ids []string) ([]string, error) {
 		default:
 			for _, p := range primitives {
 				add(p.ConfigID)
+				if guest := p.RemoteNode; guest != nil && guest.Connection != nil {
+					add(guest.Connection.ID) // its failures count for the machine
+				}
 			}
 		}
 	}

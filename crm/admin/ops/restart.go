@@ -143,7 +143,7 @@ func (s *restarter) add(m *model.Cluster, id string) error {
 	primitives := admin.Primitives(m, id)
 	for _, p := range primitives {
 		if !p.Managed && activeOn(p, node) > 0 {
-			return admin.Failf("wrong-state", "%s is unmanaged or in maintenance, so the cluster would not restart it", p.ID)
+			return admin.Failf("wrong-state", "%s is %s, so the cluster would not restart it", p.ID, admin.WhyUnmanaged(p))
 		}
 	}
 	if len(nodes) == 0 {

@@ -41,7 +41,7 @@ func leftAlone(m *model.Cluster, id string) string {
 			}
 		}
 		if !p.Managed && len(p.Active) > 0 {
-			return p.ConfigID + " is unmanaged or in maintenance"
+			return p.ConfigID + " is " + admin.WhyUnmanaged(p)
 		}
 	}
 	return ""

@@ -234,3 +234,25 @@ func TestGuest_ThatDoesNotComeUp(t *testing.T) {
 		m.start()
 	})
 }
+
+// The daemon of a remote node or guest is stopped and started in maintenance, as for an upgrade.
+func TestRemote_RestartsInMaintenance(t *testing.T) {
+	for name, service := range map[string]string{"r1": "far", "g1": "guested"} {
+		withRemotes(t, func(w *world) {
+			m := w.machineByName(name)
+			boot, stops := m.boot, m.service(service).stops
+			w.operator.maintainCluster(true)
+			w.run(w.now + 2*time.Second)
+			m.noProcess = true
+			m.leaveRemote()
+			w.reach(2*time.Second, "its daemon has ended", func() bool { return m.remote.process == nil })
+			w.run(w.now + 20*time.Second)
+			m.noProcess = false
+			m.start()
+			w.run(w.now + 5*time.Second)
+			w.operator.maintainCluster(false)
+			w.keepsRunning(name, service, 15*time.Second)
+			w.want(m.boot == boot && m.service(service).stops == stops, "%s was disturbed", service)
+		})
+	}
+}

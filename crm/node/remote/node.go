@@ -166,6 +166,9 @@ func (n *Node) Leave() {
 	}
 }
 
+// InUse reports whether resources may run here of which the cluster expects to hear.
+func (n *Node) InUse() bool { return n.inUse }
+
 // NextTick is when Ready has something to give although nothing has happened.
 func (n *Node) NextTick() membership.Instant {
 	next := n.nextLook

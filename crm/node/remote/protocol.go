@@ -33,7 +33,7 @@ type ToNode struct {
 	Actions []Action `cbor:"2,keyasint,omitempty"`
 	// Recorded is the number of the newest result that the cluster has.
 	Recorded int64 `cbor:"3,keyasint,omitempty"`
-	// Released says that the connection was stopped, and no other member has taken it over.
+	// Released says that the connection was stopped, and no other member has taken it over; or that the node may end as it is, in maintenance.
 	Released bool `cbor:"4,keyasint,omitempty"`
 	// Fenced says that the cluster takes this process for fenced.
 	Fenced bool `cbor:"5,keyasint,omitempty"`

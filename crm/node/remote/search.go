@@ -197,6 +197,8 @@ func (r *Relay) judge(c *connection) (report command.ConnectionReport) {
 	case c.problem == stillThere, r.pending.fencing[c.target.Node] && !r.admitted(w.State, c):
 	case !r.admitted(w.State, c):
 		return command.ConnectionReport{Event: command.ConnectionUp, Incarnation: c.hello.Incarnation, Boot: c.hello.Boot}
+	case c.leaving && w.Quorate && w.State.ConnectionUnmanaged(known):
+		r.send(c, ToNode{Released: true}) // nothing would stop the connection
 	case c.leaving && !w.State.TransientValue(c.target.Node, "shutdown").Set:
 		report.Event = command.ConnectionLeaving
 	}

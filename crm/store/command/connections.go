@@ -3,6 +3,7 @@ package command
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/rule"
@@ -91,6 +92,21 @@ func KeepBundlesOnMembers(c *cib.Configuration) {
 	if len(bans) > 0 {
 		c.Constraints = slices.Concat(c.Constraints, bans)
 	}
+}
+
+// ConnectionUnmanaged reports whether the cluster neither starts nor stops the connection to a remote node, since that, its launcher, its member
+// or the whole cluster is unmanaged or in maintenance.
+func (s *State) ConnectionUnmanaged(r *RemoteNode) bool {
+	managed, _ := cib.Value(s.Document.Config.ResourceDefaults, "is-managed")
+	unmanaged := map[string]bool{}
+	findUnmanaged(s.Document.Config.Resources, cib.IsFalse(managed), unmanaged)
+	bundle := ""
+	if len(r.Node.Key) == 0 {
+		bundle = r.Node.Name[:max(0, strings.LastIndexByte(r.Node.Name, '-'))]
+	}
+	relay := s.Document.Status.Node(r.Relay)
+	return unmanaged[r.Node.Name] || unmanaged[r.Launcher] || unmanaged[bundle] || relay != nil && s.inMaintenance(relay) ||
+		s.Held() || cib.IsTrue(cib.EffectiveProperty(s.Document, "maintenance-mode"))
 }
 
 // connection is what the configuration says of the connection to a remote node.
