@@ -86,3 +86,22 @@ func TestMigration_TargetReturnsWithoutQuorum(t *testing.T) {
 		})
 	}
 }
+
+// The target of a slow migration is fenced and is back before that ends. The next decision has chosen another target meanwhile, and must not take the
+// migration that is under way for its own: it would go on at a node to which nothing was sent (I11).
+func TestMigration_TargetIsFencedMeanwhile(t *testing.T) {
+	scriptedOf(t, 5, func(w *world) {
+		source, target := w.holder("vm"), ""
+		w.migrates = 15 * time.Second
+		w.watch(func(s *seen, _ *time.Duration, _ *agents.ExitCode) { target = cmp.Or(target, s.req.Meta["migrate_target"]) })
+		w.operator.standby(source.name, true)
+		if !w.reach(10*time.Second, "vm migrates", func() bool { return target != "" }) {
+			return
+		}
+		w.migrates = 0
+		w.operator.ban("vm", target, true)
+		w.machineByName(target).powerOff("it loses power")
+		w.run(w.now + 40*time.Second)
+		w.want(w.provided("vm"), "vm does not work")
+	})
+}

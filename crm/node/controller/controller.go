@@ -715,6 +715,7 @@ func sameAction(a *transition.Action, p *command.Pending) bool {
 	if a.Task != p.Task || a.Node != p.Node || a.Resource == nil || a.Resource.ID != p.Resource {
 		return false
 	}
+	const target = "CRM_meta_migrate_target" // a migration to a node that was lost meanwhile is not one to another
 	want := pendingOf(a)
-	return want.Same(p)
+	return want.Same(p) && want.Attributes[target] == p.Attributes[target]
 }
