@@ -3,6 +3,7 @@
 
 QEMU emulates the processor. The guest's system is an initramfs, and its /var is the shared disk.
 """
+import functools
 import glob
 import os
 import shutil
@@ -112,7 +113,7 @@ ip link add br0 type bridge; ip link set br0 up; ip addr add "$address" dev br0;
             f.write(DOMAIN)
         lab.form()
         for m in lab.nodes.values():
-            self.until("libvirt", lambda m=m: m.run("virsh", "list"))
+            self.until("libvirt", functools.partial(m.run, "virsh", "list"))
         lab.configure(DEFINITION)
         token = self.crm("cluster", "token", "create", "--remote", "guest1").strip()
         self.until("the join", lambda: "rc=0" in self.inside(f"crm cluster join {token} --remote --node guest1; echo rc=$?"))

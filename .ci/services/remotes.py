@@ -119,6 +119,19 @@ def both_power_off(d: Remote) -> Outcome:
     return Outcome(THERE_AND_BACK, [m.name, OTHER])
 
 
+def members_power_off(d: Remote) -> Outcome:
+    """The node knows nothing of quorum: its database serves on while no member runs, and the cluster takes it back as it is."""
+    members = [d.lab.nodes[name] for name in MEMBERS]
+    for m in members:
+        m.off()
+    time.sleep(10)  # twice the quorum timeout
+    since = time.time()
+    d.until("a write", lambda: d.client.sure > since)
+    for m in members:
+        m.on()
+    return Outcome()
+
+
 def mistakes(d: Remote) -> Outcome:
     """A wrong token, a node that has not joined and a wrong address hold up no other service, and nobody is fenced."""
     d.crm("-w", "resource", "stop", OTHER)
@@ -141,8 +154,8 @@ def mistakes(d: Remote) -> Outcome:
 
 
 CASES = {case.__name__.replace("_", "-"): case for case in (
-    shown, secrets, crash, host_crash, host_restart, one_path, host_power_off, host_cable, cable, freeze, power_off, both_power_off, restart,
-    standby, kill, mistakes)}
+    shown, secrets, crash, host_crash, host_restart, one_path, host_power_off, host_cable, cable, freeze, power_off, both_power_off,
+    members_power_off, restart, standby, kill, mistakes)}
 
 
 if __name__ == "__main__":

@@ -142,6 +142,18 @@ func TestRemoteNodes_Refusals(t *testing.T) {
 	}
 }
 
+// Without its connection nothing would stop what a node has left running.
+func TestRemoteNodes_ConnectionIsStillNeeded(t *testing.T) {
+	c := newRemoteCluster(t)
+	c.must("crm resource stop r")
+	c.edit(func(st *command.State) {
+		st.Claims = []*command.Claim{{Resource: "far", Node: "r", State: command.ClaimActive}}
+	})
+	if said, ok := c.run("crm configure delete r"); ok || !strings.Contains(said, "far may still run on the remote node r") {
+		t.Errorf("success = %v: %s", ok, said)
+	}
+}
+
 // The entry with the attributes lasts as long as the node, also through a definition that does not name it.
 func TestRemoteNodes_LifeOfTheEntry(t *testing.T) {
 	c := newRemoteCluster(t)

@@ -76,7 +76,7 @@ func busyLeader(t *testing.T, st *command.State) *Live {
 	})}
 	done := make(chan struct{})
 	go func() { defer close(done); _ = srv.Serve(l) }()
-	t.Cleanup(func() { srv.Close(); <-done })
+	t.Cleanup(func() { _ = srv.Close(); <-done })
 	return &Live{Client: client.New(socket)}
 }
 

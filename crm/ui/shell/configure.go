@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -460,6 +461,10 @@ func (s *Shell) cmdDelete(c *call) error {
 				for _, id := range ids {
 					if node := ops.StillActiveOn(w.base, id); node != "" {
 						return hint(fmt.Errorf("resource %s runs on %s", id, node), "stop it first (crm -w resource stop %s), or delete --force", id)
+					}
+					if st := w.base.State; st != nil && st.Remote(id) != nil && len(st.ClaimedOn(id)) > 0 {
+						return hint(fmt.Errorf("%s may still run on the remote node %s", admin.Some(st.ClaimedOn(id)), id),
+							"start its daemon and stop them, or have it fenced (crm node fence %s), or delete --force", id)
 					}
 				}
 			}
