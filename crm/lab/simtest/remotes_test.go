@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -255,4 +256,19 @@ func TestRemote_RestartsInMaintenance(t *testing.T) {
 			w.want(m.boot == boot && m.service(service).stops == stops, "%s was disturbed", service)
 		})
 	}
+}
+
+// A decision that finds a live migration to a remote node between its two steps completes it.
+func TestRemote_HalfAMigration(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		w.prefer("vm", "n1")
+		w.run(w.now + 10*time.Second)
+		j := w.watch(nil)
+		w.prefer("vm", "r1")
+		w.reach(10*time.Second, "vm is being received", func() bool { return len(j.of("migrate_from", "vm", "r1")) > 0 })
+		between := *w.newestState()
+		between.Pending = nil
+		d, err := policy.Decide(policy.Input{Document: command.PolicyDocument(&between, "n1"), Now: epoch.Add(w.now), Quorate: true})
+		w.want(err == nil && strings.Contains(actions(d.Graph), "vm_migrate_from_0@r1"), "the decision has %s (%v)", actions(d.Graph), err)
+	})
 }

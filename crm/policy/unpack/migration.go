@@ -94,6 +94,10 @@ func (x *entries) migrationNodes(e *cib.HistoryOp, here string) (source, target 
 	return c.NodeByName(e.MigrateSource), c.NodeByName(e.MigrateTarget), true
 }
 
+// takesPart reports whether an end of a migration can still be asked. Whether a remote node is online is known only when its own history is
+// read, which may be later. In a live cluster it is asked unless it is known to be gone.
+func takesPart(n *model.Node) bool { return n.Online || n.Resumable }
+
 // migrated is a successful migrate_to on this node.
 func (x *entries) migrated(e *cib.HistoryOp) {
 	r, s := x.r, x.n
@@ -124,7 +128,7 @@ func (x *entries) migrated(e *cib.HistoryOp) {
 		return
 	}
 	r.Role = model.RoleStarted
-	online := t != nil && t.Online
+	online := t != nil && takesPart(t)
 	restart := func() { r.Failed, r.MustStop, r.NotMigratable = true, true, true }
 	switch {
 	case from != nil && from.Status != statusPending:
@@ -137,7 +141,7 @@ func (x *entries) migrated(e *cib.HistoryOp) {
 		// A probe will tell.
 	case online && !arrived:
 		x.u.running(r, t, false)
-		if s.Online {
+		if takesPart(s) {
 			r.PartialSource, r.PartialTarget = s, t
 		}
 	case !left:
@@ -162,7 +166,7 @@ func (x *entries) migrateToFailed(e *cib.HistoryOp) {
 			ref = from
 		}
 		if !x.newerState(t, ref) {
-			if t.Online {
+			if takesPart(t) {
 				x.u.running(r, t, false)
 			}
 			return
@@ -188,7 +192,7 @@ func (x *entries) migrateFromFailed(e *cib.HistoryOp) {
 	if to := x.find(s, "migrate_to", e.MigrateSource, e.MigrateTarget); to != nil {
 		ref = to
 	}
-	if !x.newerState(s, ref) && s.Online {
+	if !x.newerState(s, ref) && takesPart(s) {
 		x.runningFailed(s)
 	}
 }
