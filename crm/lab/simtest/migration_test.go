@@ -93,7 +93,9 @@ func TestMigration_TargetIsFencedMeanwhile(t *testing.T) {
 	scriptedOf(t, 5, func(w *world) {
 		source, target := w.holder("vm"), ""
 		w.migrates = 15 * time.Second
-		w.watch(func(s *seen, _ *time.Duration, _ *agents.ExitCode) { target = cmp.Or(target, s.req.Meta["migrate_target"]) })
+		w.watch(func(s *seen, _ *time.Duration, _ *agents.ExitCode) {
+			target = cmp.Or(target, s.req.Meta["migrate_target"])
+		})
 		w.operator.standby(source.name, true)
 		if !w.reach(10*time.Second, "vm migrates", func() bool { return target != "" }) {
 			return
