@@ -58,7 +58,7 @@ DOMAIN = """<domain type='qemu'>
 """
 
 # The guest ignores its power button, so each stop takes until 5 s before its timeout.
-DEFINITION = f"""primitive vm1 ocf:noted:VirtualDomain params config=/lab/vm1.xml hypervisor="qemu:///system" migration_transport=ssh \\
+DEFINITION = """primitive vm1 ocf:noted:VirtualDomain params config=/lab/vm1.xml hypervisor="qemu:///system" migration_transport=ssh \\
     op monitor interval=10s timeout=30s op start timeout=90s op stop timeout=20s op migrate_to timeout=120s op migrate_from timeout=60s \\
     meta allow-migrate=true resource-stickiness=100
 """
