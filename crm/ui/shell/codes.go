@@ -71,6 +71,7 @@ var errorCodes = []errorCode{
 
 	{"still-active", "The resource runs, and the command is for one that does not.", "`crm -w resource stop` waits until it has stopped.",
 		[]string{"stop it first (crm -w resource stop %s), or delete --force",
+			"start its daemon and stop them, or have it fenced (crm node fence %s), or delete --force",
 			"crm resource stop %s; or keep it running: crm resource maintenance %[1]s on, and rename it with -F"}},
 	{"still-stopped", "A restart was interrupted between the stop and the start.", "The leader starts the resource 15 s after the stop is over, unless it runs an earlier release.", nil},
 	{"which-node", "The command needs a node, or the nodes that you named are not the right ones.", "`crm node show` lists them.",
