@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/installed"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
@@ -47,11 +48,13 @@ func (o *output) showMetadata(name string) error {
 	data, err := askAgents(
 		func(ctx context.Context, c *client.Client) ([]byte, error) { return c.Metadata(ctx, name) },
 		func(ctx context.Context) ([]byte, error) { return localAgents().Metadata(ctx, ref) })
-	if errors.Is(err, fs.ErrNotExist) {
-		err = errors.New("the agent is not installed")
-	}
-	if err != nil {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return coded(exitNoSuch, "Metadata query for %s failed: the agent is not installed", name)
+	case admin.Code(err) == api.CodeNotFound:
 		return coded(exitNoSuch, "Metadata query for %s failed: %w", name, err)
+	case err != nil:
+		return err
 	}
 	o.printf("%s", data)
 	if o.xml != nil {
