@@ -8,9 +8,9 @@ import (
 
 // impliedIDs returns the ids of the resources that the cluster makes by itself: the connection to a guest or container, which has the name of
 // that node, and the container.
-func impliedIDs(conf *cib.Configuration) map[string]bool {
+func impliedIDs(nodes []cib.RemoteNode) map[string]bool {
 	ids := map[string]bool{}
-	for _, n := range conf.RemoteNodes() {
+	for _, n := range nodes {
 		if n.Launcher != "" {
 			ids[n.Name] = true
 		}
@@ -22,8 +22,8 @@ func impliedIDs(conf *cib.Configuration) map[string]bool {
 }
 
 // findTakenNames finds resources that have such an id, and nodes that two resources provide. Their histories would be taken for one.
-func findTakenNames(conf *cib.Configuration) (found []unsupported) {
-	implied := impliedIDs(conf)
+func findTakenNames(conf *cib.Configuration, nodes []cib.RemoteNode) (found []unsupported) {
+	implied := impliedIDs(nodes)
 	if len(implied) == 0 {
 		return nil
 	}
@@ -34,7 +34,7 @@ func findTakenNames(conf *cib.Configuration) (found []unsupported) {
 		}
 	})
 	seen := map[string]bool{}
-	for _, n := range conf.RemoteNodes() {
+	for _, n := range nodes {
 		name := strings.ToLower(n.Name)
 		if seen[name] {
 			found = append(found, unsupported{"name " + name, problem(cib.Error, cib.Pos{}, "node "+n.Name, hint,

@@ -62,7 +62,7 @@ func CheckNew(doc *cib.Document) error {
 // CheckChanges returns an *UnsupportedError for changes of the document of a live cluster that add what cannot run. remoteNodes says that
 // all members can run those. Changes that do not apply are left to who applies them.
 func CheckChanges(doc *cib.Document, changes []cib.Change, remoteNodes bool) error {
-	implied := impliedIDs(&doc.Config)
+	implied := impliedIDs(doc.Config.RemoteNodes())
 	if !slices.ContainsFunc(changes, func(c cib.Change) bool {
 		switch o := c.Object; {
 		case o == nil:
@@ -123,11 +123,11 @@ func about(r *cib.Resource, key, hint, text string) unsupported {
 
 func findUnsupported(doc *cib.Document) (found []unsupported) {
 	templates := templatesOf(doc)
-	remote := map[string]bool{}
-	for _, n := range doc.Config.RemoteNodes() {
+	nodes, remote := doc.Config.RemoteNodes(), map[string]bool{}
+	for _, n := range nodes {
 		remote[n.Name] = true
 	}
-	found = findTakenNames(&doc.Config)
+	found = findTakenNames(&doc.Config, nodes)
 	cib.EachResource(&doc.Config, func(r, parent *cib.Resource) {
 		switch agent := cmp.Or(templates[r.Template], r); {
 		case r.Kind != cib.Primitive:

@@ -186,8 +186,8 @@ func TestGuest_IsFencedByItsStop(t *testing.T) {
 // Members that have failed at a wrong address notice that it was corrected, also one that is trying it at that moment.
 func TestRemote_AddressIsCorrected(t *testing.T) {
 	withRemotes(t, func(w *world) {
-		m, original := w.machineByName("r1"), cib.Object{Resource: w.newestState().Document.Config.Resources[slices.IndexFunc(
-			w.newestState().Document.Config.Resources, func(r *cib.Resource) bool { return r.ID == "r1" })]}
+		m := w.machineByName("r1")
+		original, _ := cib.FindObject(&w.newestState().Document.Config, cib.KindResource, "r1")
 		mistyped := original.Clone()
 		mistyped.Resource.Params = []cib.AttributeSet{{ID: "r1-a", Pairs: []cib.NVPair{{ID: "r1-1", Name: "server", Value: "nowhere"}}}}
 		define := func(o *cib.Object) {

@@ -279,9 +279,13 @@ func (n *State) claimForgotten(st *cib.NodeState, resource string, configured fu
 // leavesRemovedAlone reports whether the cluster does not stop resources on a node that have left the configuration.
 func (s *State) leavesRemovedAlone(st *cib.NodeState) bool {
 	managed, _ := cib.Value(s.Document.Config.ResourceDefaults, "is-managed")
-	return s.inMaintenance(st) || managed != "" && !cib.IsTrue(managed) ||
-		s.Held() || cib.IsTrue(cib.EffectiveProperty(s.Document, "maintenance-mode")) ||
+	return s.inMaintenance(st) || managed != "" && !cib.IsTrue(managed) || s.managesNothing() ||
 		!cib.IsTrue(cib.EffectiveProperty(s.Document, "stop-removed-resources"))
+}
+
+// managesNothing reports whether the whole cluster is in maintenance, or held for a move.
+func (s *State) managesNothing() bool {
+	return s.Held() || cib.IsTrue(cib.EffectiveProperty(s.Document, "maintenance-mode"))
 }
 
 // inMaintenance reports whether a node has the attribute maintenance.

@@ -105,8 +105,7 @@ func (s *State) ConnectionUnmanaged(r *RemoteNode) bool {
 		bundle = r.Node.Name[:max(0, strings.LastIndexByte(r.Node.Name, '-'))]
 	}
 	relay := s.Document.Status.Node(r.Relay)
-	return unmanaged[r.Node.Name] || unmanaged[r.Launcher] || unmanaged[bundle] || relay != nil && s.inMaintenance(relay) ||
-		s.Held() || cib.IsTrue(cib.EffectiveProperty(s.Document, "maintenance-mode"))
+	return unmanaged[r.Node.Name] || unmanaged[r.Launcher] || unmanaged[bundle] || relay != nil && s.inMaintenance(relay) || s.managesNothing()
 }
 
 // connection is what the configuration says of the connection to a remote node.
