@@ -38,7 +38,7 @@ type Node struct {
 	calls   int64
 	outbox  []command.Result // not known to be recorded, oldest first
 
-	inUse     bool // resources may run here
+	inUse     bool // resources may run here, or a member has connected and not released it
 	leaving   bool
 	alone     membership.Instant // since when it leaves without a connection; 0 = it does not
 	patience  time.Duration      // how long it does that
@@ -111,6 +111,7 @@ func (n *Node) Received(now membership.Instant, wall time.Time, id Stream, m *To
 	}
 	if m.HeartbeatMS > 0 {
 		n.streams[at].heartbeat, n.streams[at].next = max(time.Duration(m.HeartbeatMS)*time.Millisecond, leastHeartbeat), now
+		n.inUse = true
 	}
 	n.outbox = slices.DeleteFunc(n.outbox, func(r command.Result) bool { return r.CallID <= m.Recorded })
 	n.take(m.Actions)
@@ -166,7 +167,7 @@ func (n *Node) Leave() {
 	}
 }
 
-// InUse reports whether resources may run here of which the cluster expects to hear.
+// InUse reports whether the cluster expects to hear of this node, and would fence it for ending now.
 func (n *Node) InUse() bool { return n.inUse }
 
 // NextTick is when Ready has something to give although nothing has happened.
