@@ -1,5 +1,5 @@
 """Two or three machines of namespaces, each with processes, network and a disk of its own, a cable and a power switch."""
-import os, shutil, socket, subprocess, sys, threading, time
+import contextlib, os, shutil, socket, subprocess, sys, threading, time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 NODES = {"n1": "10.77.0.1", "n2": "10.77.0.2", "n3": "10.77.0.3"}
@@ -22,7 +22,7 @@ def children(pid):
     """The kernel lists a child under the thread that has started it."""
     found = []
     for thread in os.listdir(f"/proc/{pid}/task"):
-        with open(f"/proc/{pid}/task/{thread}/children") as f:
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"/proc/{pid}/task/{thread}/children") as f:
             found += [int(p) for p in f.read().split()]
     return found
 

@@ -23,7 +23,6 @@ const (
 // offline. leader is the deciding node, "" = none. The state is not changed.
 func CIB(s *command.State, leader string) *cib.Document {
 	doc := command.PolicyDocument(s, leader)
-	doc.Config.Constraints = s.Document.Config.Constraints // pcs would list the implied ones, and try to delete them
 	Describe(doc, s)
 	h := &doc.Head
 	h.Epoch, h.NumUpdates = Epoch(s), int64(max(s.StatusRevision, s.Revision)-s.Revision)

@@ -116,9 +116,7 @@ type Ban struct {
 func Bans(c *model.Cluster, prefix string) []Ban {
 	var list []Ban
 	for _, l := range c.Locations {
-		// A live cluster adds that one by itself to each bundle with a primitive.
-		implied := l.Resource.Bundle != nil && l.Resource.Bundle.Inner != nil && l.ID == l.Resource.ID+"-on-members"
-		if l.Health || implied || !strings.HasPrefix(l.ID, prefix) {
+		if l.Health || !strings.HasPrefix(l.ID, prefix) {
 			continue
 		}
 		for _, n := range l.Nodes {

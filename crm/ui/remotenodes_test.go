@@ -202,11 +202,12 @@ func TestRemoteNodes_NoImpliedBanIsShown(t *testing.T) {
 	c := newRemoteCluster(t)
 	configured("primitive boxed ocf:test:Dummy\nbundle box podman image=box network control-port=3122 primitive boxed\nlocation not-a box -inf: a")(c)
 	for _, line := range []string{"crm_mon -1 --neg-locations", "cibadmin -Q"} {
-		if said := c.must(line); !strings.Contains(said, "not-a") || strings.Contains(said, "box-on-members") {
+		if said := c.must(line); !strings.Contains(said, "not-a") || strings.Contains(said, "on r") || strings.Contains(said, "#kind") {
 			t.Errorf("%s:\n%s", line, said)
 		}
 	}
 	contains(t, c.must("crm_simulate -sL"), "box-podman-0 allocation score on r: -INFINITY")
+	contains(t, c.must("crm explain box-podman-0"), "it can run on members only")
 }
 
 // A guest is not online before it has answered.

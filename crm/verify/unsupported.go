@@ -66,7 +66,7 @@ func CheckChanges(doc *cib.Document, changes []cib.Change, remoteNodes bool) err
 	if !slices.ContainsFunc(changes, func(c cib.Change) bool {
 		switch o := c.Object; {
 		case o == nil:
-			return false
+			return c.Kind == cib.KindNode
 		case o.Node != nil:
 			return o.Node.Type != "remote" && len(o.Node.Links) == 0
 		case o.Constraint != nil:
@@ -137,6 +137,9 @@ func findUnsupported(doc *cib.Document) (found []unsupported) {
 		case isConnection(agent) && (agent != r || parent != nil && parent.Kind != cib.Group):
 			found = append(found, about(r, "connection "+r.ID, "write it as a primitive of the type ocf:pacemaker:remote",
 				"the connection to a remote node cannot come from a template, or be part of a clone or a bundle"))
+		case isConnection(r) && parent != nil && doc.Config.Node(r.ID) == nil:
+			found = append(found, about(r, "grouped "+r.ID, fmt.Sprintf(`add "node %s:remote", or take it out of the group`, r.ID),
+				"a connection in a group makes no remote node by itself"))
 		}
 	})
 	for i := range doc.Config.Nodes {

@@ -48,6 +48,7 @@ func TestCheckChanges(t *testing.T) {
 		{"rename of a stored guest", guest, strings.Replace(guest, `"vm"`, `"vm2"`, 1), "", true},
 		{"removal", remote + guest, "", "", true},
 		{"controld in a clone", "", `<clone id="c"><primitive id="dlm" class="ocf" provider="pacemaker" type="controld"/></clone>`, "NFS", false},
+		{"connection in a group", remote, `<group id="x">` + dummy + remote + `</group>`, `add "node r:remote"`, false},
 		{"use of a template", template("remote"), template("remote") + user, "primitive u", false},
 		{"change of a template", template("Dummy") + user, template("remote") + user, "primitive u", false},
 		{"bundle on a remote node", remote + bundle(dummy), remote + bundle(dummy) + placed, "cannot run on a remote node", false},

@@ -9,6 +9,14 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
+// StillActiveBehind returns the resources that may run on the remote node of a connection. Nothing would stop them if that were deleted.
+func StillActiveBehind(base *editor.Snapshot, connection string) []string {
+	if base.State == nil || base.State.Remote(connection) == nil {
+		return nil
+	}
+	return base.State.ClaimedOn(connection)
+}
+
 // StillActiveOn returns a node whose history or claim says that a primitive runs there, so that it should not be deleted
 // or renamed yet. It is empty if there is none.
 func StillActiveOn(base *editor.Snapshot, id string) string {

@@ -272,3 +272,63 @@ func TestRemote_HalfAMigration(t *testing.T) {
 		w.want(err == nil && strings.Contains(actions(d.Graph), "vm_migrate_from_0@r1"), "the decision has %s (%v)", actions(d.Graph), err)
 	})
 }
+
+// setOption stores a set of properties or of resource defaults with one value.
+func (w *world) setOption(kind, name string, value bool) {
+	w.operator.do(name, func(s *command.State) *command.Entry {
+		set := withPair(nil, kind, name, value)[0]
+		return config(s, cib.Change{Kind: kind, ID: set.ID, Object: &cib.Object{Set: &set}})
+	}, nil)
+}
+
+// A node whose connection is managed in spite of the defaults waits for its resources to move.
+func TestRemote_StopsWhereDefaultsAreUnmanaged(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m := w.machineByName("r1")
+		for _, r := range w.newestState().Document.Config.Resources {
+			w.operator.do("managed "+r.ID, func(s *command.State) *command.Entry {
+				obj, _ := cib.FindObject(&s.Document.Config, cib.KindResource, r.ID)
+				obj = obj.Clone()
+				obj.Resource.Meta = withPair(obj.Resource.Meta, r.ID, "is-managed", true)
+				return config(s, cib.Change{Kind: cib.KindResource, ID: r.ID, Object: &obj})
+			}, nil)
+		}
+		w.run(w.now + 5*time.Second)
+		w.setOption(cib.KindResourceDefaults, "is-managed", false)
+		w.run(w.now + 2*time.Second)
+		m.noProcess = true
+		m.leaveRemote()
+		w.movesWithin("far", m, 12*time.Second)
+		w.want(len(w.power.log) == 0, "fencings: %v", w.power.log)
+		w.setOption(cib.KindResourceDefaults, "is-managed", true)
+		m.noProcess = false
+		m.start()
+	})
+}
+
+// A node that has never had an operation is not fenced for stopping.
+func TestRemote_StopsWithoutAnyOperation(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m := w.machineByName("r1")
+		w.operator.do("standby", func(s *command.State) *command.Entry {
+			n := &cib.Node{ID: "r1", Name: "r1", Type: "remote", Attributes: withPair(nil, "r1", "standby", true)}
+			return config(s, cib.Change{Kind: cib.KindNode, ID: "r1", Object: &cib.Object{Node: n}})
+		}, nil)
+		w.setOption(cib.KindProperties, "enable-startup-probes", false)
+		w.movesWithin("far", m, 12*time.Second)
+		for range 2 { // the second process gets no operation
+			m.noProcess = true
+			m.leaveRemote()
+			w.reach(12*time.Second, "its daemon has ended", func() bool { return m.remote.process == nil })
+			w.want(!w.newestState().Remote("r1").Node.Online, "it has ended while the cluster counts on it")
+			w.run(w.now + 5*time.Second)
+			m.noProcess = false
+			m.start()
+			w.reach(30*time.Second, "it is back", func() bool { return m.online(w.newestState()) })
+			w.run(w.now + 2*time.Second)
+		}
+		w.want(len(w.power.log) == 0, "fencings: %v", w.power.log)
+		w.setOption(cib.KindProperties, "enable-startup-probes", true)
+		w.operator.standby("r1", false)
+	})
+}

@@ -81,6 +81,12 @@ type connection struct {
 	leaving bool
 	problem string // why the last stream has ended
 
+	asked struct { // see Relay.unmanaged
+		unmanaged bool
+		revision  uint64
+		until     membership.Instant
+	}
+
 	attempt   Stream // that has not answered yet; 0 = none
 	attemptAt membership.Instant
 	attempts  int // since the node has answered

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node/timing"
+	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )
@@ -91,6 +91,8 @@ type unreached struct {
 	next    membership.Instant
 	pause   time.Duration
 	reached bool
+
+	revision uint64 // of the configuration from which the target is
 }
 
 // The time between two such attempts doubles from the first of these to the second.
@@ -115,7 +117,7 @@ func (r *Relay) lookForUnreached() (reports []command.ConnectionReport) {
 		if u.reached = false; r.wake(u.next) {
 			u.pause = min(2*u.pause, lastUnreachedPause)
 			u.next = w.Now.Add(u.pause + w.window())
-			u.target = configuredTarget(&w.State.Document.Config, u.target)
+			r.correct(u)
 			r.probes = append(r.probes, &probe{stream: r.dial(u.target), query: Query{Target: u.target}, until: w.Now.Add(w.window())})
 			r.wake(w.Now.Add(w.window()))
 		}
@@ -123,26 +125,27 @@ func (r *Relay) lookForUnreached() (reports []command.ConnectionReport) {
 	return reports
 }
 
-// configuredTarget returns where the configuration has a remote node now: its address may have been corrected since it was tried. One that
-// depends on rules or references stays as the last decision has worked it out.
-func configuredTarget(conf *cib.Configuration, last Target) Target {
-	params, literal := map[string]string{}, false
-	cib.EachResource(conf, func(r, _ *cib.Resource) {
-		if r.ID != last.Node || len(r.Params) > 1 {
-			return
-		}
-		literal = true
-		for _, set := range r.Params {
-			literal = len(set.Rules) == 0 && set.IDRef == ""
-			for _, pair := range set.Pairs {
-				params[pair.Name], literal = pair.Value, literal && pair.IDRef == ""
-			}
-		}
-	})
-	if !literal {
-		return last
+// correct takes the address from the configuration, where it may have been corrected since it was tried.
+func (r *Relay) correct(u *unreached) {
+	s := r.w.State
+	if u.revision == s.Revision || u.target.Container {
+		return
 	}
-	return targetOf(last.Node, params)
+	u.revision = s.Revision
+	if found, ok := policy.ConnectionOn(s.Document, u.target.Node, r.name, r.w.Wall); ok {
+		u.target = targetOf(u.target.Node, found.Params)
+	}
+}
+
+// unmanaged reports whether no decision would stop a connection. The answer is kept for a second, since many nodes may leave together.
+func (r *Relay) unmanaged(c *connection) bool {
+	w, last := &r.w, &c.asked
+	if last.revision != w.State.Revision || w.Now >= last.until {
+		found, _ := policy.ConnectionOn(w.State.Document, c.target.Node, r.name, w.Wall)
+		last.unmanaged, last.revision, last.until = found.Unmanaged, w.State.Revision, w.Now.Add(time.Second)
+	}
+	r.wake(last.until)
+	return last.unmanaged || w.State.Held()
 }
 
 func (r *Relay) expireProbes() {
@@ -197,7 +200,7 @@ func (r *Relay) judge(c *connection) (report command.ConnectionReport) {
 	case c.problem == stillThere, r.pending.fencing[c.target.Node] && !r.admitted(w.State, c):
 	case !r.admitted(w.State, c):
 		return command.ConnectionReport{Event: command.ConnectionUp, Incarnation: c.hello.Incarnation, Boot: c.hello.Boot}
-	case c.leaving && w.Quorate && w.State.ConnectionUnmanaged(known):
+	case c.leaving && w.Quorate && r.unmanaged(c):
 		r.send(c, ToNode{Released: true}) // nothing would stop the connection
 	case c.leaving && !w.State.TransientValue(c.target.Node, "shutdown").Set:
 		report.Event = command.ConnectionLeaving

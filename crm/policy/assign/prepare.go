@@ -16,6 +16,9 @@ const (
 	bundleRemote  = "#connection-with-remote-connection"
 )
 
+// onMembers names the ban from remote nodes of what runs on members only. No constraint can have this id.
+const onMembers = "remote node"
+
 // containerScore is the preference of a bundle connection for the host of its container.
 const containerScore = 10000
 
@@ -32,6 +35,11 @@ func Prepare(c *model.Cluster) {
 	}
 	for _, l := range c.Locations {
 		a.locate(l, l.Resource, false)
+	}
+	for _, top := range c.Resources {
+		if top.LiveBundle() {
+			a.keepOnMembers(top)
+		}
 	}
 	for _, r := range c.All {
 		a.stick(r)
@@ -113,6 +121,8 @@ func (a *assigner) locateOne(l *model.Location, r *model.Resource, zero bool) {
 			kind := model.OriginLocation
 			if l.Health {
 				kind = model.OriginHealth
+			} else if l.ID == onMembers {
+				kind = model.OriginContainer
 			}
 			a.origin(r, at.Node, model.Origin{Kind: kind, ID: l.ID, Number: s, Text: l.Text})
 		}
@@ -120,6 +130,17 @@ func (a *assigner) locateOne(l *model.Location, r *model.Resource, zero bool) {
 	if l.Discovery == model.DiscoverExclusive {
 		r.ExclusiveDiscovery = true
 	}
+}
+
+// keepOnMembers bans a bundle from remote nodes and guests, since only a member on the same machine reaches its containers.
+func (a *assigner) keepOnMembers(bundle *model.Resource) {
+	l := &model.Location{ID: onMembers, Resource: bundle}
+	for _, n := range a.c.Nodes {
+		if n.IsRemoteKind() {
+			l.Nodes = append(l.Nodes, model.LocationNode{Node: n, Score: model.MinInfinity})
+		}
+	}
+	a.locate(l, bundle, false)
 }
 
 // stick adds the stickiness of a primitive (docs/policy/placement.md 2.3).
@@ -261,9 +282,9 @@ func (a *assigner) internal(r *model.Resource) {
 		if !n.IsRemoteKind() || n.Connection == nil && !r.Connection {
 			continue
 		}
-		a.ban(r, n, model.OriginContainer, "remote node")
+		a.ban(r, n, model.OriginContainer, onMembers)
 		if r.Connection && r.IsGuestConnection && r.Replica == nil && r.Launcher != nil {
-			a.ban(r.Launcher, n, model.OriginContainer, "remote node")
+			a.ban(r.Launcher, n, model.OriginContainer, onMembers)
 		}
 	}
 }

@@ -495,6 +495,11 @@ const (
 	OriginClaim // the resource may be active on the node that ID names
 )
 
+// LiveBundle reports whether a resource is a bundle with a primitive in a live cluster.
+func (r *Resource) LiveBundle() bool {
+	return r.Bundle != nil && len(r.Bundle.Replicas) > 0 && r.Bundle.Replicas[0].Live()
+}
+
 // Live reports whether a replica is a node of a live cluster. Only its host can hold the connection to it then.
 func (r *Replica) Live() bool { return r.Node != nil && r.Node.Live }
 

@@ -239,7 +239,7 @@ func (s *scheduler) completion(f, t *model.Action) *model.Action {
 	default:
 		return f
 	}
-	if r.Notify && (r.Parent == nil || inBundle(r)) && !liveBundle(r) {
+	if r.Notify && (r.Parent == nil || inBundle(r)) && !r.LiveBundle() { // a live one is waited for to its end (docs/fidelity.md)
 		// Done means that all instances were told. A bundle has notifications in what it contains only; then
 		// there is nothing better to wait for than the action itself.
 		if a := action.Find(r, action.NotifyKey(r.ID, kindConfirmedPost, done), nil); a != nil {

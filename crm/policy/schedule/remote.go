@@ -51,12 +51,6 @@ func (s *scheduler) staysConnected(n *model.Node) bool {
 	return action.ConnectionState(s.c, n) == action.StateAlive
 }
 
-// liveBundle reports whether a resource is a bundle with a primitive in a live cluster. What is ordered after it waits for its end there,
-// also if it has notify=true. Decisions on other files wait only for its beginning then, as those of Pacemaker do.
-func liveBundle(r *model.Resource) bool {
-	return r.Bundle != nil && len(r.Bundle.Replicas) > 0 && r.Bundle.Replicas[0].Live()
-}
-
 func (s *scheduler) afterStartOf(conn *model.Resource, a *model.Action, more model.Effects) {
 	s.orderAfter(conn, start, a, model.Gate|model.GuestOK|more)
 }

@@ -3,10 +3,8 @@ package command
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/rule"
 )
 
 // NoConnections is why no connection to a remote node, a guest or the container of a bundle is started below Level4.
@@ -76,36 +74,6 @@ func (s *State) cannotConnect(ed *cib.Editor, name, reason string) {
 		op.ID = name + "_last_0"
 		ed.State(i).History[h].Operations = []cib.HistoryOp{op}
 	}
-}
-
-// KeepBundlesOnMembers bans bundles with a primitive from remote nodes and guests: only a member on the same machine reaches their containers.
-func KeepBundlesOnMembers(c *cib.Configuration) {
-	var bans []cib.Constraint
-	for _, r := range c.Resources {
-		if r.Kind == cib.Bundle && len(r.Members) > 0 {
-			id := r.ID + "-on-members"
-			other := &rule.AttributeExpression{ID: id + "-kind", Attribute: "#kind", Operation: "ne", Value: "cluster", HasValue: true}
-			bans = append(bans, cib.Constraint{Kind: cib.Location, ID: id, Resource: r.ID,
-				Rules: []rule.Rule{{ID: id + "-rule", Score: "-INFINITY", Conditions: []rule.Condition{{Attribute: other}}}}})
-		}
-	}
-	if len(bans) > 0 {
-		c.Constraints = slices.Concat(c.Constraints, bans)
-	}
-}
-
-// ConnectionUnmanaged reports whether the cluster neither starts nor stops the connection to a remote node, since that, its launcher, its member
-// or the whole cluster is unmanaged or in maintenance.
-func (s *State) ConnectionUnmanaged(r *RemoteNode) bool {
-	managed, _ := cib.Value(s.Document.Config.ResourceDefaults, "is-managed")
-	unmanaged := map[string]bool{}
-	findUnmanaged(s.Document.Config.Resources, cib.IsFalse(managed), unmanaged)
-	bundle := ""
-	if len(r.Node.Key) == 0 {
-		bundle = r.Node.Name[:max(0, strings.LastIndexByte(r.Node.Name, '-'))]
-	}
-	relay := s.Document.Status.Node(r.Relay)
-	return unmanaged[r.Node.Name] || unmanaged[r.Launcher] || unmanaged[bundle] || relay != nil && s.inMaintenance(relay) || s.managesNothing()
 }
 
 // connection is what the configuration says of the connection to a remote node.

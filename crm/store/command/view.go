@@ -53,7 +53,6 @@ func PolicyDocument(s *State, leader string) *cib.Document {
 		d.Config.Properties = append(sets, cib.AttributeSet{ID: "watchdog", Pairs: []cib.NVPair{{ID: "have-watchdog", Name: "have-watchdog", Value: "true"}}})
 	}
 	provideUnfencing(&d)
-	KeepBundlesOnMembers(&d.Config)
 	if s.Held() {
 		d.Config.Properties = inMaintenance(d.Config.Properties)
 	}

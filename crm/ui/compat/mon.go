@@ -25,7 +25,7 @@ import (
 type monOptions struct {
 	format, to, pid, file   string
 	description             bool
-	legacyXML, cgi          bool
+	legacyXML, cgi, plain   bool
 	stylesheet, title       string
 	once, daemon, simple    bool
 	byNode, inactive, brief bool
@@ -121,7 +121,7 @@ func (o *monOptions) table() []option {
 		{short: 'h', long: "as-html", value: true, arg: "FILE", help: "the same as --output-as=html --output-to=FILE",
 			set: func(s string) error { o.format, o.to = "html", s; return nil }},
 		{short: 'X', long: "as-xml", help: "older XML, with the root element crm_mon", set: func(string) error { o.format, o.legacyXML = "xml", true; return nil }},
-		{short: 'N', long: "disable-ncurses", help: "the same as --output-as=text", set: func(string) error { o.format = "text"; return nil }},
+		{short: 'N', long: "disable-ncurses", help: "text in place of the console", set: flag(&o.plain)},
 		{short: 'w', long: "web-cgi", help: "the same as --output-as=html --html-cgi", set: func(string) error { o.format, o.cgi = "html", true; return nil }},
 		{short: 'Q', long: "quiet", help: "no times in the summary", set: func(string) error { return o.include(false)("times") }},
 	}
@@ -164,6 +164,9 @@ func (o *monOptions) check() error {
 	case "console", "text", "html", "xml", "none":
 	default:
 		return fmt.Errorf("unknown output format %q: console, text, html, xml or none", o.format)
+	}
+	if o.plain && o.format == "console" {
+		o.format = "text"
 	}
 	if o.agent != "" || o.recipient != "" {
 		return errors.New(`--external-agent is not served: have the cluster itself run the program with an alert, such as "crm configure alert mail /usr/local/bin/notify"`)

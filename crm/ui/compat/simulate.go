@@ -21,7 +21,6 @@ import (
 	"github.com/quorate/quorate/crm/rule/iso8601"
 	"github.com/quorate/quorate/crm/simulate"
 	"github.com/quorate/quorate/crm/status"
-	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
 
@@ -187,10 +186,9 @@ const maxDocument = 512 << 20
 func (s *simulation) load(in io.Reader) (*cib.Document, error) {
 	var data []byte
 	var err error
-	running := false
 	switch {
 	case s.o.live:
-		if data, running, err = currentCIB(); err != nil {
+		if data, err = liveCIB(); err != nil {
 			return nil, &codeError{exitNotConnected, err}
 		}
 	case s.o.file != "":
@@ -209,9 +207,6 @@ func (s *simulation) load(in io.Reader) (*cib.Document, error) {
 	}
 	if err := schemaError(doc); err != nil {
 		return nil, coded(exitConfig, "%s: %w", s.inputName(), err)
-	}
-	if running {
-		command.KeepBundlesOnMembers(&doc.Config)
 	}
 	s.original = doc
 	return doc, nil

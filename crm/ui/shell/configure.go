@@ -462,8 +462,8 @@ func (s *Shell) cmdDelete(c *call) error {
 					if node := ops.StillActiveOn(w.base, id); node != "" {
 						return hint(fmt.Errorf("resource %s runs on %s", id, node), "stop it first (crm -w resource stop %s), or delete --force", id)
 					}
-					if st := w.base.State; st != nil && st.Remote(id) != nil && len(st.ClaimedOn(id)) > 0 {
-						return hint(fmt.Errorf("%s may still run on the remote node %s", admin.Some(st.ClaimedOn(id)), id),
+					if left := ops.StillActiveBehind(w.base, id); len(left) > 0 {
+						return hint(fmt.Errorf("%s may still run on the remote node %s", admin.Some(left), id),
 							"start its daemon and stop them, or have it fenced (crm node fence %s), or delete --force", id)
 					}
 				}
