@@ -22,3 +22,6 @@ func RemovedOption(operation, option string) string { return "removed-" + operat
 // NeverWorked begins the exit reason of a failure that would have a second node fenced for a definition which has not started on any node.
 // Decisions block the resource instead.
 const NeverWorked = "blocked without a fencing, since it has never started and has failed like this before: "
+
+// FencingRequested is the reason of a fencing for the node attribute terminate.
+const FencingRequested = "fencing was requested"

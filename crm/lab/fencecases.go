@@ -3,6 +3,7 @@ package lab
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,6 +17,7 @@ var fenceCases = []labCase{
 	{name: "fence-executor-kill", help: "the node process that carries out a fencing is killed in the middle", run: func(t *trial) error { return t.killExecutor(true) }, least: 3},
 	{name: "fence-runner-kill", help: "the runner that carries out a fencing is killed in the middle, with its node process", run: func(t *trial) error { return t.killExecutor(false) }, least: 3},
 	{name: "fence-lies", help: "the power switch confirms what it does not do", run: func(t *trial) error { return t.lied(PowerLies, "says that the plug is on") }, long: true, least: 2},
+	{name: "fence-withdrawn", help: "stonith_admin fails at a switch that refuses, which is repaired afterwards", run: (*trial).withdrawn, long: true, least: 2},
 	{name: "wrong-plug", help: "the power switch says \"off\" of a machine that runs, also when it is asked", run: func(t *trial) error { return t.lied(PowerAstray, "is still heard") }, long: true, least: 2},
 	{name: "fence-command", help: "an administrator has a machine switched off, and it comes back later", run: fenceCommand, least: 3},
 }
@@ -168,6 +170,30 @@ func fenceCommand(t *trial) error {
 		}
 		return t.on(m)
 	})
+}
+
+// withdrawn checks that a fencing which stonith_admin has reported as failed does not happen later.
+func (t *trial) withdrawn() error {
+	asker, target := t.nodes[0], t.nodes[1]
+	h, err := asker.powered()
+	if err != nil {
+		return err
+	}
+	at := mono()
+	t.power.SetMode(PowerRefuse)
+	_, err = h.exec(crmTimeout, filepath.Join(t.bin, "stonith_admin"), "--reboot", target.name)
+	t.power.SetMode(PowerOK)
+	if err == nil || !strings.Contains(err.Error(), "was not fenced: ") {
+		return fmt.Errorf("stonith_admin does not report the failure: %w", err)
+	}
+	if err := t.sleep(5 * time.Second); err != nil {
+		return err
+	}
+	off, err := t.offs(at)
+	if err == nil && off > 0 {
+		err = fmt.Errorf("%s was switched off after its fencing had failed", target.name)
+	}
+	return err
 }
 
 // failedFencing waits for a fencing that has failed for that reason.

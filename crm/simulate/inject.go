@@ -91,6 +91,8 @@ func Inject(doc *cib.Document, c *model.Cluster, in Injection, now time.Time) (o
 			id = n.ID
 		} else if len(in.Up) > 0 {
 			w.Document().Config.Nodes = append(slices.Clone(w.Document().Config.Nodes), cib.Node{ID: name, Name: name})
+		} else {
+			problems = append(problems, "there is no node "+name)
 		}
 		return w.Node(name, id)
 	}

@@ -99,8 +99,8 @@ func Text(c *model.Cluster, o Options) string {
 }
 
 // Line describes a primitive in one line as the list of resources does, with the node where it is or without.
-func Line(c *model.Cluster, r *model.Resource, place bool) string {
-	p := &printer{c: c, o: Options{Pending: true}, plain: !place}
+func Line(c *model.Cluster, r *model.Resource, place, oldWords bool) string {
+	p := &printer{c: c, o: Options{Pending: true, OldWords: oldWords}, plain: !place}
 	node := r.Current()
 	if !place {
 		node = nil

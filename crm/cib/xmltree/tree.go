@@ -114,6 +114,12 @@ func ParseXML(data []byte, comments bool) (*Element, error) {
 		return nil, fmt.Errorf("the XML has %d bytes, at most %d", len(data), MaxSize)
 	}
 	d := xml.NewDecoder(bytes.NewReader(data))
+	d.CharsetReader = func(name string, input io.Reader) (io.Reader, error) {
+		if slices.Contains([]string{"utf8", "us-ascii", "ascii", "utf-16"}, strings.ToLower(name)) { // UTF-16 was decoded before
+			return input, nil
+		}
+		return nil, errors.New("this encoding is not read; convert the text to UTF-8")
+	}
 	var root, at *Element
 	for depth := 0; ; {
 		token, err := d.Token()

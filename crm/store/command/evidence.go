@@ -54,6 +54,17 @@ func (n *State) askedFencing(e *Entry, out *Outcome) {
 	}
 }
 
+// withdrawn reports whether an action is a fencing that was asked for, and is not any more.
+func (n *State) withdrawn(p *Pending) bool {
+	if n.Feature < Level4 || !p.Fences() || p.Reason != cib.FencingRequested || n.TransientValue(p.Target, "terminate").Set {
+		return false
+	}
+	entry := n.Document.Config.Node(p.Target)
+	return entry == nil || !slices.ContainsFunc(entry.Attributes, func(set cib.AttributeSet) bool {
+		return set.IDRef != "" || slices.ContainsFunc(set.Pairs, func(pair cib.NVPair) bool { return pair.Name == "terminate" || pair.IDRef != "" })
+	})
+}
+
 // asker is who asked for a fencing; "" = the cluster decided on it by itself.
 func (n *State) asker(target string) string {
 	m := n.Node(target)

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/cib"
 )
 
 // The history of a fencing has who asked for it, what was seen and done, and, once the node is back, what it had recorded last.
@@ -34,4 +35,16 @@ func TestEvidence(t *testing.T) {
 	if f := c.s.Fencing[0]; f.Evidence != nil {
 		t.Error("an old fencing keeps its evidence for ever")
 	}
+}
+
+// The dispatch of a fencing may be on its way into the log when the request is withdrawn.
+func TestDispatch_WithdrawnFencing(t *testing.T) {
+	t.Parallel()
+	c := found(t, "alpha", "beta")
+	c.s.Feature = Level4
+	fence := Pending{ID: ActionID{1, 1, 9}, Node: "alpha", Incarnation: 1, Task: "stonith", Key: "stonith-beta-reboot", Target: "beta", FenceOp: "reboot",
+		Reason: cib.FencingRequested}
+	c.refused(&Entry{Kind: KindDispatch, Dispatch: &Dispatch{Term: 1, Transition: 1, Actions: []Pending{fence}}}, "was withdrawn")
+	c.must(&Entry{Kind: KindAttributes, Attributes: []Attribute{{Node: "beta", Name: "terminate", Value: "true"}}})
+	c.dispatch(fence)
 }

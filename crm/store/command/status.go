@@ -198,6 +198,9 @@ func (n *State) dispatch(d *Dispatch, timeMS int64, out *Outcome) error {
 		if n.Withholds(a.Task, a.IntervalMS) {
 			return fmt.Errorf("%s: %w", a.Key, ErrHeld)
 		}
+		if n.withdrawn(a) {
+			return fmt.Errorf("%s: the request for it was withdrawn", a.Key)
+		}
 		if known.has(a) {
 			return fmt.Errorf("%s on %s is pending already", a.Key, a.Node)
 		}

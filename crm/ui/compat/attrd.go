@@ -16,6 +16,7 @@ type attrdOptions struct {
 	all        bool
 	change     command.Attribute
 	delay      bool   // a dampening was given
+	doubled    bool   // "-d -d TIME", as SysInfo of Pacemaker 3.0 writes it
 	what       string // update, both, delay, query, delete or refresh; of several, the last counts, as with Pacemaker's tool
 }
 
@@ -56,12 +57,17 @@ func (o *attrdOptions) setDelay(s string) error {
 	if s == "" || strings.TrimRight(s, "ms") == "0" {
 		return nil // nothing: also an agent's parameter that is not set
 	}
-	ms, err := cib.ParseTimeout(s)
-	if err != nil {
-		return err
+	if s == "-d" {
+		o.doubled = true
+		return nil
 	}
+	parse := cib.ParseTimeout
+	if strings.HasPrefix(s, "P") { // ISO 8601
+		parse = cib.ParseInterval
+	}
+	ms, err := parse(s)
 	o.change.DelayMS = ms
-	return nil
+	return err
 }
 
 // attrdUpdater is attrd_updater: transient attributes of nodes.
@@ -71,6 +77,12 @@ func attrdUpdater(io IO, args []string) int {
 }
 
 func (o *attrdOptions) run(rest []string) error {
+	if o.doubled && len(rest) == 1 {
+		if err := o.setDelay(rest[0]); err != nil {
+			return coded(exitUsage, "option '-d': %w", err)
+		}
+		rest = nil
+	}
 	switch {
 	case len(rest) > 0:
 		return o.noArguments(rest)
@@ -80,7 +92,7 @@ func (o *attrdOptions) run(rest []string) error {
 		return coded(exitUsage, "--pattern stands in place of --name, to update or delete")
 	case o.name == "" && o.pattern == nil && o.what != "refresh":
 		return coded(exitUsage, "no attribute: name one with --name NAME")
-	case (o.what == "delay" || o.what == "both") && !o.delay:
+	case o.what == "delay" && !o.delay:
 		return coded(exitUsage, "a new dampening needs --delay TIME")
 	}
 	switch o.what {
@@ -89,7 +101,7 @@ func (o *attrdOptions) run(rest []string) error {
 	case "refresh":
 		o.change.Write = true
 	case "both":
-		o.change.SetDelay = true
+		o.change.SetDelay = o.delay
 	case "delay":
 		o.change.SetDelay, o.change.KeepValue = true, true
 	case "delete":

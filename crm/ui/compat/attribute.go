@@ -44,8 +44,10 @@ func (o *attributeOptions) options() []option {
 		{short: 'Q', help: "the same as -q", set: flag(&o.quiet)},
 		{short: 'N', long: "node", old: []string{"node-uname"}, value: true, arg: "NODE", help: "of this node (default: where the command runs)", set: text(&o.node)},
 		{short: 'U', long: "uname", value: true, arg: "NODE", help: "the same as --node", set: text(&o.node)},
-		{short: 'l', long: "lifetime", value: true, arg: "LIFETIME", help: "reboot: until the node restarts; forever: part of the configuration", set: text(&o.lifetime)},
-		{short: 't', long: "type", value: true, arg: "SECTION", help: "crm_config, nodes, status, rsc_defaults or op_defaults", set: text(&o.kind)},
+		{short: 'l', long: "lifetime", value: true, arg: "LIFETIME", help: "reboot: until the node restarts; forever: part of the configuration",
+			set: func(s string) error { o.lifetime, o.kind = s, ""; return nil }},
+		{short: 't', long: "type", value: true, arg: "SECTION", help: "crm_config, nodes, status, rsc_defaults or op_defaults; of this and --lifetime, the last counts",
+			set: func(s string) error { o.lifetime, o.kind = "", s; return nil }},
 		{short: 's', long: "set-name", value: true, arg: "ID", help: "in the set with this id", set: text(&o.set)},
 		{short: 'z', long: "utilization", help: "a utilization attribute of the node", set: flag(&o.util)},
 		{long: "score", help: "accepted; value++ and value+=N always add", set: ignored},
@@ -242,6 +244,9 @@ func (o *attributeOptions) report(section string, deleted []cib.NVPair, err erro
 func (o *attributeOptions) changeTransient(c *cluster) error {
 	if o.util {
 		return errTransientUtilization
+	}
+	if at := slices.IndexFunc(c.doc.Status.Nodes, func(n cib.NodeState) bool { return strings.EqualFold(n.Name, o.node) }); at >= 0 {
+		o.node = c.doc.Status.Nodes[at].Name
 	}
 	names := []string{o.name}
 	if o.name == "" {

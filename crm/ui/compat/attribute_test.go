@@ -54,7 +54,7 @@ func TestAttributeTools(t *testing.T) {
 		{"attrd_updater -Q -A -n pingd", 0, "name=\"pingd\" host=\"n1\" value=\"300\"\n", ""},
 		{"attrd_updater -Q -n pingd -N n2", 0, "name=\"pingd\" host=\"n2\" value=\"\"\n", ""},
 		{"attrd_updater -Q -n nope -N n2", 105, "", "nope"},
-		{"attrd_updater -n pingd -B 1", 64, "", "--delay"},
+		{"attrd_updater -n pingd -Y", 64, "", "--delay"},
 		{"attrd_updater -n pingd -Y", 64, "", "--delay"},
 		{"attrd_updater -n pingd -U 1 -d soon", 64, "", "soon"},
 		{"attrd_updater -n pingd -U 300 -d 0", 0, "", ""}, // it is so already

@@ -40,6 +40,9 @@ func (o *cibadminOptions) changeLive(f *frame, given *xmltree.Element, path *xml
 		patch := func(root *xmltree.Element) error { return applyPatch(root, given, statusPath) }
 		return c.changeTree("cibadmin --patch", o.withoutNewTypos(patch))
 	}
+	if o.outdated(c, given, path) {
+		return errOlder
+	}
 	var epoch int64
 	if err := c.changeTree("cibadmin --"+o.what, o.withoutNewTypos(func(root *xmltree.Element) error {
 		err := o.change(root, given, path)
@@ -48,7 +51,7 @@ func (o *cibadminOptions) changeLive(f *frame, given *xmltree.Element, path *xml
 	})); err != nil {
 		return err
 	}
-	// A saved document that replaces the present one has the status and version of its day, and means neither.
+	// A saved document that replaces the present one has the status of its day, and does not mean it.
 	if o.what != "erase" && o.what != "replace" && o.meansStatus(c, given, path) {
 		return coded(exitUnimplemented,
 			`the status was not changed: the cluster alone writes it. See attrd_updater, "crm resource cleanup" and "crm node clearstate"`)
@@ -63,6 +66,15 @@ func (o *cibadminOptions) changeLive(f *frame, given *xmltree.Element, path *xml
 	}
 	_, err = c.client.Propose(c.ctx, e)
 	return err
+}
+
+// outdated reports whether the whole document is to be replaced by one that was saved before the last change of the configuration.
+func (o *cibadminOptions) outdated(c *cluster, given *xmltree.Element, path *xmltree.XPath) bool {
+	if o.what != "replace" || o.force || path != nil || given.Name != "cib" || section(given, o.scope) != given {
+		return false
+	}
+	_, versioned := given.Attr("epoch")
+	return versioned && slices.Compare(versionOf(given)[:2], versionOf(c.version())[:2]) < 0
 }
 
 // meansStatus tries the change on a copy of the status alone, and reports whether it does something there.

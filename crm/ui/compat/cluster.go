@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
@@ -155,11 +155,6 @@ func changeTransient(a command.Attribute, node string) error {
 		return err
 	}
 	defer end()
-	for _, part := range [...][2]string{{"name", a.Name}, {"value", a.Value}, {"node", node}} {
-		if c.client != nil && !utf8.ValidString(part[1]) {
-			return fmt.Errorf("the %s %.60q is not UTF-8", part[0], part[1])
-		}
-	}
 	if !a.Write && !a.KeepValue {
 		a.Node, err = c.attributeOwner(node)
 	}
@@ -271,26 +266,36 @@ func (c *cluster) propose(e *command.Entry) error {
 	if c.client == nil {
 		return errNeedsCluster
 	}
-	_, err := c.client.Propose(c.ctx, e)
+	// A time of its own: a tool may have waited for the cluster before.
+	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	defer cancel()
+	_, err := c.client.Propose(ctx, e)
 	return err
 }
 
-// waitFencing waits until a fencing of the node was a success that ended after known (milliseconds since 1970).
-func (c *cluster) waitFencing(node string, known int64, deadline time.Time) error {
+// waitFencing waits until a fencing of the node was a success that ended after known (milliseconds since 1970), or has failed once for each member.
+// When the request is withdrawn, it also waits for an attempt that has begun meanwhile.
+func (c *cluster) waitFencing(node string, known int64, deadline time.Time, withdrawn bool) error {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
 	for after := c.state.Index; ; {
 		s, err := c.client.Wait(ctx, after, time.Until(deadline))
 		if ctx.Err() != nil {
-			return coded(exitTimeout, "%s was not fenced in time; it is still wanted: see \"crm status\"", node)
+			return coded(exitTimeout, "%s was not fenced in time", node)
 		}
 		if err != nil {
 			return err
 		}
 		after = s.Index
-		// A failed one is tried again by the cluster.
-		if last := lastFencing(s, node); last != nil && last.OK && last.Ended > known || s.GuestFencing(c.state, node) != nil {
+		last := lastFencing(s, node)
+		if last != nil && last.OK && last.Ended > known || s.GuestFencing(c.state, node) != nil {
 			return nil
+		}
+		// The cluster tries a failed one again, from another member.
+		failed := slices.DeleteFunc(slices.Clone(s.Fencing), func(f command.FencingRecord) bool { return f.Target != node || f.OK || f.Late || f.Index <= c.state.Index })
+		online := slices.DeleteFunc(slices.Clone(s.Members), func(m command.Member) bool { return !m.Online })
+		if len(failed) >= max(len(online), 1) && (!withdrawn || !s.BeingFenced(node)) {
+			return coded(exitError, "%s was not fenced: %s", node, last.Detail)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// cmapctl is corosync-cmapctl, of which fence agents use the queries: they look for their node in the list.
+// cmapctl is corosync-cmapctl, of which fence agents and pcs use the queries: they look for nodes in the list.
 func cmapctl(stdio IO, args []string) int {
 	f := &frame{"corosync-cmapctl", "show the nodes and the cluster's name as corosync's configuration map has them", stdio}
 	get, quiet := false, false
@@ -41,7 +41,7 @@ func cmapctl(stdio IO, args []string) int {
 		found = true
 	}
 	if !found {
-		return f.fail(exitError, "no such key: there are totem.cluster_name and nodelist.node.N.name, .nodeid and .ringM_addr")
+		return f.fail(exitError, "no such key: there are totem.cluster_name, runtime.members.ID.status and nodelist.node.N.name, .nodeid and .ringM_addr")
 	}
 	return exitOK
 }
@@ -59,6 +59,11 @@ func cmap(c *cluster) []cmapEntry {
 		}
 		at := fmt.Sprintf("nodelist.node.%d.", m.NodeID-1)
 		list = append(list, cmapEntry{at + "name", "str", m.Name}, cmapEntry{at + "nodeid", "u32", fmt.Sprint(m.NodeID)})
+		presence := "left"
+		if m.Online {
+			presence = "joined"
+		}
+		list = append(list, cmapEntry{fmt.Sprintf("runtime.members.%d.status", m.NodeID), "str", presence})
 		n, err := findNode(c.doc, m.Name)
 		if err != nil {
 			continue

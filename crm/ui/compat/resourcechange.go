@@ -49,6 +49,11 @@ func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
 	if o.what == "ban" || o.node == "" {
 		return o.banFrom(c, r, from, end)
 	}
+	if o.promoted && !promotable(r) {
+		if o.promoted = false; !o.quiet {
+			o.printf("Ignoring --promoted option: %s is not promotable\n", o.id)
+		}
+	}
 	// The move comes before the ban, which alone would send the resource to any node.
 	_, err = c.order(o.request(r, ops.Request{Order: "move", Node: o.node, Until: end, MustMove: !o.force, Message: o.message() + " to " + o.node}))
 	if errors.Is(err, ops.ErrAlreadyThere) {
@@ -58,6 +63,15 @@ func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
 		return err
 	}
 	return o.banFrom(c, r, from, end)
+}
+
+// promotable reports whether r is a promotable clone or bundle, or part of one.
+func promotable(r *model.Resource) bool {
+	top := r.Top(true)
+	if top.Bundle != nil && top.Bundle.Inner != nil {
+		top = top.Bundle.Inner
+	}
+	return top.Clone != nil && top.Clone.Promotable
 }
 
 // request completes an order for a resource. An instance stands for its primitive.

@@ -132,7 +132,7 @@ func (o *resourceOptions) operationLine(v *model.Cluster, x *model.Resource, nod
 	}
 	what := id
 	if x != nil {
-		what = status.Line(v, x, false)
+		what = status.Line(v, x, false, o.f.release().oldWords)
 	}
 	if when != "" {
 		when = fmt.Sprintf(", last-rc-change='%s', exec=%dms", when, max(e.ExecTime, 0))
@@ -183,7 +183,7 @@ func (o *resourceOptions) query(c *cluster, v *model.Cluster, r *model.Resource)
 	}
 	eachPrimitive(r, func(p *model.Resource) {
 		if p == r || len(p.Active) > 0 {
-			o.printf("%s\n", status.Line(v, p, true))
+			o.printf("%s\n", status.Line(v, p, true, o.f.release().oldWords))
 		}
 	})
 	o.printf("Resource XML:\n%s", text)

@@ -194,9 +194,10 @@ func (s *simulation) load(in io.Reader) (*cib.Document, error) {
 	case s.o.file != "":
 		data, err = readDocument(s.o.file)
 	default:
-		if data, err = bounded.ReadAll(in, maxDocument); err == nil {
-			data, err = cib.Unpack(data, maxDocument)
-		}
+		data, err = bounded.ReadAll(in, maxDocument)
+	}
+	if err == nil {
+		data, err = cib.DecodeText(data)
 	}
 	if err != nil {
 		return nil, &codeError{exitDataErr, err}

@@ -383,10 +383,23 @@ func (o *stonithOptions) fence(c *cluster) error {
 		known = last.Ended
 	}
 	// The policy fences a node that has this attribute, in the way that it names.
-	if err := c.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{{Node: n.Name, Name: "terminate", Value: o.what}}}); err != nil {
+	ask := command.Attribute{Node: n.Name, Name: "terminate", Value: o.what}
+	if err := c.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{ask}}); err != nil {
 		return err
 	}
-	return c.waitFencing(n.Name, known, since.Add(o.timeout))
+	err = c.waitFencing(n.Name, known, since.Add(o.timeout), false)
+	if err == nil || c.state.TransientValue(n.Name, ask.Name).Set { // then somebody else wants it, too
+		return err
+	}
+	// The caller hears that it has failed, so the node must not be switched off when the device is repaired.
+	ask.Value, ask.Delete = "", true
+	if left := c.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{ask}}); left != nil {
+		return fmt.Errorf("%w; the cluster keeps trying until \"crm node status-attr %s delete terminate\"", err, n.Name)
+	}
+	if exitCode(err) != exitError {
+		return err
+	}
+	return c.waitFencing(n.Name, known, since.Add(o.timeout), true)
 }
 
 func lastFencing(s *command.State, node string) *command.FencingRecord {

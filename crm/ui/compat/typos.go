@@ -10,7 +10,7 @@ import (
 )
 
 // This file finds the mistakes in XML that a document can hold, and that would have no effect or another one than was meant.
-// An attribute that is unknown and unlike all known ones is no such mistake: it may be one of a newer schema.
+// An attribute or element that is unknown and unlike all known ones is no such mistake: it may be one of a newer schema.
 
 // knownChildren has the elements that a section can hold.
 var knownChildren = map[string][]string{
@@ -18,6 +18,29 @@ var knownChildren = map[string][]string{
 	"constraints": {"rsc_location", "rsc_colocation", "rsc_order", "rsc_ticket"},
 	"operations":  {"op"},
 }
+
+// usualChildren has the elements of those that may hold further ones in a newer schema.
+var usualChildren = map[string]string{
+	"configuration":        "crm_config nodes resources constraints rsc_defaults op_defaults fencing-topology acls tags alerts",
+	"primitive":            "operations " + setNames,
+	"template":             "operations " + setNames,
+	"group":                "primitive " + setNames,
+	"clone":                "primitive group " + setNames,
+	"master":               "primitive group " + setNames,
+	"bundle":               "primitive docker podman rkt network storage " + setNames,
+	"op":                   setNames,
+	"node":                 setNames,
+	"crm_config":           "cluster_property_set",
+	"rsc_defaults":         "meta_attributes",
+	"op_defaults":          "meta_attributes",
+	"cluster_property_set": "nvpair rule",
+	"instance_attributes":  "nvpair rule",
+	"meta_attributes":      "nvpair rule",
+	"utilization":          "nvpair rule",
+	"resource_set":         "resource_ref",
+}
+
+const setNames = "instance_attributes meta_attributes utilization"
 
 // knownAttributes has the attributes of elements, beside id and description.
 var knownAttributes = map[string]string{
@@ -49,7 +72,7 @@ func typos(root *xmltree.Element) (list []string) {
 	}
 	configuration.Each(func(e *xmltree.Element) bool {
 		for _, text := range typosOf(e) {
-			list = append(list, fmt.Sprintf("%s %s: %s", e.Name, attrOf(e, "id"), text))
+			list = append(list, strings.TrimSpace(e.Name+" "+attrOf(e, "id"))+": "+text)
 		}
 		return true
 	})
@@ -60,6 +83,11 @@ func typosOf(e *xmltree.Element) (list []string) {
 	if e.Parent != nil && e.Name != xmltree.CommentName {
 		if known, checked := knownChildren[e.Parent.Name]; checked && !slices.Contains(known, e.Name) {
 			return []string{fmt.Sprintf("<%s> holds only %s", e.Parent.Name, strings.Join(known, ", "))}
+		}
+		if usual := strings.Fields(usualChildren[e.Parent.Name]); len(usual) > 0 && !slices.Contains(usual, e.Name) {
+			if meant := cib.Nearest(e.Name, usual); meant != "" {
+				return []string{fmt.Sprintf("unknown element; did you mean <%s>?", meant)}
+			}
 		}
 	}
 	names, checked := knownAttributes[e.Name]

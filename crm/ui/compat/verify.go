@@ -45,6 +45,9 @@ func (o *verifyOptions) run(rest []string) error {
 		return err
 	}
 	data, err := o.input()
+	if err == nil {
+		data, err = cib.DecodeText(data)
+	}
 	if err != nil {
 		return err
 	}
@@ -102,6 +105,12 @@ func verify(o *output, data []byte, verbose bool, save string) error {
 		}
 	}
 	wrong := false
+	if root, unread := parseTree(data); unread == nil {
+		for _, text := range typos(root) {
+			wrong = true
+			o.warn("error: %s", text)
+		}
+	}
 	for _, p := range append(problems, check.Problems(check.Input{After: doc})...) {
 		wrong = wrong || p.Severity == cib.Error
 		if p.Severity == cib.Error || verbose {

@@ -102,3 +102,38 @@ func TestCibadmin_BesideTheConfiguration(t *testing.T) {
 		t.Errorf("deleting the state of a node ends with %d and says %q", code, said.String())
 	}
 }
+
+// A document that was saved before the last change does not undo that change, unless that is asked for.
+func TestCibadmin_RefusesAnOlderDocument(t *testing.T) {
+	c := newCluster(t).online()
+	tool := c.tools(t)
+	file := filepath.Join(t.TempDir(), "old.xml")
+	if err := os.WriteFile(file, []byte(tool("cibadmin", "-Q")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run, _ := compat.Lookup("cibadmin")
+	for option, want := range map[string]int{"--sync-call": 103, "--force": 0, "--scope=configuration": 0} {
+		tool("crm_attribute", "-n", "later", "-v", "1")
+		var said bytes.Buffer
+		code := run(compat.IO{Out: &said, Err: &said}, []string{"--replace", "-x", file, option})
+		if kept := strings.Contains(c.must("configure", "show"), "later=1"); code != want || kept != (want != 0) {
+			t.Errorf("%s ends with %d, and the later change is kept: %v; %s", option, code, kept, &said)
+		}
+	}
+}
+
+// The calls are those of SysInfo of Pacemaker 3.0, and of "pcs status nodes both".
+func TestTools_OddCallers(t *testing.T) {
+	c := newCluster(t).online()
+	tool := c.tools(t)
+	for name, delay := range map[string][]string{"a": {"-d", "-d", "0"}, "b": {"-d", "-d", "1s"}, "c": {"-d", "PT2S"}, "d": nil} {
+		tool("attrd_updater", append(delay, "-S", "status", "-N", "n1", "-n", name, "-B", "green")...)
+		if got := tool("attrd_updater", "-Q", "-N", "n1", "-n", name); !strings.Contains(got, `value="green"`) {
+			t.Errorf("after %q: %s", delay, got)
+		}
+	}
+	tool("crm_standby", "-N", "N1", "-l", "reboot", "-v", "on")
+	if got := tool("corosync-cmapctl"); !strings.Contains(got, "runtime.members.1.status (str) = joined") {
+		t.Errorf("corosync-cmapctl:\n%s", got)
+	}
+}
