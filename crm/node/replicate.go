@@ -98,6 +98,9 @@ func (n *Node) Propose(now membership.Instant, wall time.Time, e *command.Entry)
 	if err := n.con.state.CheckNetwork(e, n.votes.names()); err != nil {
 		return replica.RequestID{}, err
 	}
+	if err := n.con.state.CheckReaddressing(e); err != nil {
+		return replica.RequestID{}, err
+	}
 	if err := n.mem.checkTimings(e); err != nil {
 		return replica.RequestID{}, err
 	}

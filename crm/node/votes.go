@@ -387,6 +387,10 @@ func (v *votes) due(id membership.RaftID) *order {
 	case !here(p.State) && n.con.lastLeader == 0:
 		o.at, o.longer, o.untried, o.yields = o.at.Add(timing.LeastHeadStart), v.lastInLine(id)-timing.LeastHeadStart, true, true
 		return o
+	case p.State == membership.Lost && !p.Closed && n.con.lastLeader == n.cfg.RaftID && v.trouble == "" && n.relay.HearsNone(n.now):
+		// It may be this node that is cut off. As the survivor it would fence the remote nodes too, so the other one goes first.
+		o.at, o.longer, o.yields = o.at.Add(timing.LeastHeadStart), v.lastInLine(id)-timing.LeastHeadStart, true
+		return o
 	case p.State == membership.Cut:
 		o.at = max(o.at, p.Since.Add(membership.Patience))
 	case p.State != membership.Lost:

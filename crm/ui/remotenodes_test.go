@@ -229,3 +229,30 @@ func TestRemoteNodes_GuestThatBoots(t *testing.T) {
 		t.Errorf("crm_mon:\n%s", said)
 	}
 }
+
+// Status and commands say what follows for a service that was left running behind a stopped connection.
+func TestRemoteNodes_LeftRunning(t *testing.T) {
+	c := newRemoteCluster(t)
+	c.must("crm resource unmanage far")
+	c.must("crm resource stop r")
+	c.edit(func(st *command.State) {
+		left := *st.Remotes[1]
+		left.Node.Online, left.Relay = false, ""
+		st.Remotes = []*command.RemoteNode{st.Remotes[0], &left}
+		st.Claims = []*command.Claim{{Resource: "far", Node: "r", State: command.ClaimActive}}
+	})
+	said := c.must("crm status")
+	contains(t, said, "far may still run on r, whose connection is stopped")
+	contains(t, said, "that node is fenced")
+	contains(t, c.must("crm resource manage far"), "r is fenced")
+}
+
+func TestRemoteNodes_PlanOfAnotherAddress(t *testing.T) {
+	c := newRemoteCluster(t)
+	c.edit(func(st *command.State) {
+		st.Claims = []*command.Claim{{Resource: "far", Node: "r", State: command.ClaimActive}}
+	})
+	text := strings.Replace(c.must("crm configure show"), "ocf:pacemaker:remote", "ocf:pacemaker:remote params server=typo", 1)
+	plan, _ := c.api(api.PathPlan, api.Definition{Form: "crm", Text: text})
+	contains(t, plan, "r is fenced if it does not answer at its new address")
+}

@@ -27,8 +27,15 @@ func (o *Outlook) claims() (out []notice) {
 		case n == nil || n.Unclean:
 		case c.Doubt == command.DoubtUnprobed:
 			unprobed[c.Node] = append(unprobed[c.Node], c.Claim)
-		case c.Doubt == command.DoubtOffline && !n.ExpectedUp && (!n.IsRemoteKind() || disconnectedInOrder(n)):
+		case c.Doubt == command.DoubtOffline && !n.ExpectedUp && !n.IsRemoteKind():
 			left[c.Node] = append(left[c.Node], c.Resource)
+		}
+	}
+	for _, n := range o.Cluster.Nodes { // these keep their history, so their claims say no more than that
+		if n.IsRemoteKind() && leftOn(n) && !n.Connection.Removed {
+			for _, r := range n.Running {
+				left[n.Name] = append(left[n.Name], r.ConfigID)
+			}
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(left)) {
@@ -46,6 +53,7 @@ func (o *Outlook) leftRunning(node string, resources []string) notice {
 		Does: "It starts nowhere else, and nothing monitors it.",
 		Do:   fmt.Sprintf("Run crm cluster start on %s. If nothing runs there any more, confirm that: crm node clearstate %[1]s", node)}
 	if conn := o.Cluster.NodeByName(node).Connection; conn != nil && stoppedOnPurpose(conn) {
+		n.What = fmt.Sprintf("%s may still run on %s, whose connection is stopped", admin.Some(resources), node)
 		n.Do = fmt.Sprintf("Connect it again: crm resource start %s. If nothing runs there any more, confirm that: crm node clearstate %[1]s", node)
 	}
 	if o.Cluster.Options.FencingEnabled {

@@ -209,6 +209,8 @@ func (o *Outlook) down(n *model.Node) notice {
 	case f == nil:
 	case f.Confirmed():
 		out.What += fmt.Sprintf("; %s confirmed at %s that it was off", cmp.Or(f.Actor, "an administrator"), admin.Clock(time.UnixMilli(f.Ended)))
+	case l == nil: // it may have been back since
+		out.What += fmt.Sprintf("; it was last fenced at %s (%s by %s)", admin.Clock(time.UnixMilli(f.Ended)), f.Op, f.By)
 	default:
 		out.What += fmt.Sprintf("; it was fenced at %s (%s by %s)", admin.Clock(time.UnixMilli(f.Ended)), f.Op, f.By)
 		if f.Op == "reboot" {
@@ -223,12 +225,16 @@ func (o *Outlook) down(n *model.Node) notice {
 
 // moved says where the services of a lost node are now.
 func (o *Outlook) moved(l *api.Lost) string {
-	on, nowhere := map[string][]string{}, []string(nil)
-	var nodes []string
+	on := map[string][]string{}
+	var nodes, nowhere, left []string
 	for _, id := range l.Services {
 		r := o.find(id)
 		if r == nil || r.Connection {
 			continue // it was removed since, or is no service
+		}
+		if o.State != nil && o.State.Claim(id, l.Node).Holds() && len(sure(r)) == 0 {
+			left = append(left, id)
+			continue
 		}
 		if c := cloneOf(r); c != nil { // its other instances run where they ran, and one of them may be promoted now
 			if !slices.Contains(l.Promoted, id) {
@@ -256,6 +262,9 @@ func (o *Outlook) moved(l *api.Lost) string {
 	text := ""
 	if len(parts) > 0 {
 		text = "What ran there runs now: " + strings.Join(parts, "; ") + "."
+	}
+	if len(left) > 0 {
+		text += fmt.Sprintf(" May still run there: %s.", admin.Some(left))
 	}
 	if len(nowhere) > 0 {
 		text += fmt.Sprintf(" Not running: %s.", admin.Some(nowhere))

@@ -137,7 +137,7 @@ func (o *Outlook) remoteDown(n *model.Node) notice {
 		out.What, out.Do = n.Name+" is down: its connection is stopped", "To connect it again: crm resource start "+conn.ID
 	case !conn.Managed:
 		out.What += failure
-		out.Do = "Its connection is unmanaged or in maintenance, so the cluster does not take it back before that ends."
+		out.Do = "Its connection is unmanaged or in maintenance, so nothing is recovered. Start quorated there before that ends."
 	case conn.PendingTask == "start" && !n.Absent:
 		out = notice{Level: levelWait, Node: n.Name, What: n.Name + " is being connected"}
 	case conn.PendingTask == "start" || failure != "":

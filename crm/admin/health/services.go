@@ -120,7 +120,9 @@ func (o *Outlook) Homeless() (out []notice) {
 	for _, s := range o.downServices() {
 		planned := busy
 		if o.Placement != nil && o.Placement.Err == nil {
-			planned = o.Placement.Served[s.name]
+			// An instance gets its promotion score when it has started.
+			starts := s.promoted && o.Placement.Served[s.id] && !slices.ContainsFunc(s.instances, func(r *model.Resource) bool { return len(sure(r)) > 0 })
+			planned = o.Placement.Served[s.name] || starts
 		}
 		switch {
 		case failed[s.name]:

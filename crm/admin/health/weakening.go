@@ -8,12 +8,18 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/agentstate"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // Weakening says, in a sentence each, which protection the services of a cluster have before a change and lack after it.
 // Their places are compared in a small cluster only: in a large one that would hold up each command.
 func Weakening(before, after *admin.View, now time.Time) (texts []string) {
 	texts = append(fencedAfter(before, after, now), ticketsAfter(before, after, now)...)
+	if before.State != nil {
+		if name := before.State.Readdressed(&after.Document.Config); name != "" {
+			texts = append(texts, "after this change: "+name+" is fenced if it does not answer at its new address")
+		}
+	}
 	for _, d := range agentstate.Differences(&before.Document.Config, &after.Document.Config) {
 		texts = append(texts, fmt.Sprintf("after this change: %s is not as the agent has recorded it, so that stale data of %s may be promoted", d, d.Resource))
 	}
@@ -46,7 +52,8 @@ func Weakening(before, after *admin.View, now time.Time) (texts []string) {
 
 // fencedAfter tells of the nodes that have stopped in order and that a change gets fenced, such as the end of their maintenance.
 func fencedAfter(before, after *admin.View, now time.Time) (texts []string) {
-	if before.State == nil || len(before.State.UnsettledClaims()) == 0 {
+	disconnected := func(r *command.RemoteNode) bool { return !r.Vacant() && !r.Node.Online }
+	if before.State == nil || len(before.State.UnsettledClaims()) == 0 && !slices.ContainsFunc(before.State.Remotes, disconnected) {
 		return nil
 	}
 	was, err := policy.State(before.Input(now))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -330,5 +331,61 @@ func TestRemote_StopsWithoutAnyOperation(t *testing.T) {
 		w.want(len(w.power.log) == 0, "fencings: %v", w.power.log)
 		w.setOption(cib.KindProperties, "enable-startup-probes", true)
 		w.operator.standby("r1", false)
+	})
+}
+
+// The leader of two, which holds the connection, loses its cable. If it won the race, it would fence the remote node as well.
+func TestRemote_LeaderOfTwoIsCutOff(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		if len(w.machines) != 2 {
+			return
+		}
+		m, leader := w.machineByName("r1"), w.leader()
+		w.prefer("r1", leader.name)
+		w.reach(15*time.Second, "the leader holds the connection", func() bool { return w.relayOf(m) == leader })
+		w.run(w.now + 5*time.Second)
+		w.cutAll(40*time.Second, false, leader)
+		w.cutRemote(m, 40*time.Second, leader)
+		w.keepsRunning("r1", "far", 35*time.Second)
+	})
+}
+
+// What runs in the guests and containers of a member that has stopped in maintenance is left alone, and stays known through a refresh.
+func TestGuest_HostStopsInMaintenance(t *testing.T) {
+	for name, service := range map[string]string{"g1": "guested", "box-0": "boxed"} {
+		withRemotes(t, func(w *world) {
+			host := w.machineByName(name).remote.host
+			w.operator.maintainNode(host.name, true)
+			w.run(w.now + 2*time.Second)
+			host.noProcess = true
+			w.leave(host)
+			for range 2 {
+				w.run(w.now + 10*time.Second)
+				c, err := policy.State(policy.Input{Document: command.PolicyDocument(w.newestState(), w.leader().name), Now: epoch.Add(w.now), Quorate: true})
+				w.want(err == nil && slices.ContainsFunc(c.NodeByName(name).Running, func(r *model.Resource) bool { return r.ConfigID == service && !r.Managed }),
+					"%s is not known to run on %s, or is managed (%v)", service, name, err)
+				w.operator.refresh()
+			}
+			host.noProcess = false
+			host.start()
+			w.run(w.now + 10*time.Second)
+			w.operator.maintainNode(host.name, false)
+			w.keepsRunning(name, service, 15*time.Second)
+		})
+	}
+}
+
+// A mistyped address of a node that runs resources is refused, since the node would be fenced for it.
+func TestRemote_AddressOfABusyNode(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		s, p := w.newestState(), w.leader().proc
+		obj, _ := cib.FindObject(&s.Document.Config, cib.KindResource, "r1")
+		obj = obj.Clone()
+		obj.Resource.Params = []cib.AttributeSet{{ID: "r1-a", Pairs: []cib.NVPair{{ID: "r1-1", Name: "server", Value: "nowhere"}}}}
+		e := config(s, cib.Change{Kind: cib.KindResource, ID: "r1", Object: &obj})
+		_, err := p.n.Propose(p.now(), p.wall(), e)
+		w.want(err != nil && strings.Contains(err.Error(), "would be fenced"), "the answer is %v", err)
+		e.Config.Force = true
+		w.want(s.CheckReaddressing(e) == nil, "it is refused in spite of force")
 	})
 }

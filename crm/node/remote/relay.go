@@ -110,6 +110,20 @@ func NewRelay(name string, member Member) *Relay {
 // Busy reports whether Work may have anything to do.
 func (r *Relay) Busy() bool { return len(r.connections)+len(r.probes)+len(r.unreached) > 0 }
 
+// HearsNone reports whether this member holds connections to other machines, and all of them have fallen silent without being closed.
+func (r *Relay) HearsNone(now membership.Instant) (none bool) {
+	for _, c := range r.connections {
+		if c.launcher != "" || c.stream == 0 || c.stopped {
+			continue
+		}
+		if now < c.heard.Add(r.w.Dead/2) {
+			return false
+		}
+		none = true
+	}
+	return none
+}
+
 // NextTick is when Work matters although nothing happens.
 func (r *Relay) NextTick() membership.Instant {
 	if !r.Busy() {

@@ -289,7 +289,7 @@ func (u *unpacker) withFencing(n *model.Node, s *cib.NodeState, member int64, on
 			if op := n.Attributes["terminate"]; op == "off" || op == "reboot" {
 				n.FenceOp = op
 			}
-			action.Fence(c, n, "fencing was requested", false)
+			action.Fence(c, n, cib.FencingRequested, false)
 		}
 	case s.Expected == "" || s.Expected == "down": // 5
 		u.unexpected(n, member, online)
@@ -382,13 +382,19 @@ func (u *unpacker) remoteNode(n *model.Node, s *cib.NodeState) {
 	if n.Connection != nil && !n.Connection.Managed {
 		n.Maintenance = true
 	}
+	// A host that has stopped in maintenance has no history of the connection any more, and has left its guests running.
+	if n.Live && n.IsGuestKind() && n.Connection != nil && n.Connection.Launcher != nil &&
+		slices.ContainsFunc(n.Connection.Launcher.Active, func(host *model.Node) bool { return host.Maintenance }) {
+		n.Maintenance = true
+	}
+	n.ProbesDisabled = n.ProbesDisabled || n.Live && n.Connection != nil && n.Connection.Removed
 	u.discovery(n)
 	if op := n.Attributes["terminate"]; Terminates(op) && u.c.Options.FencingEnabled {
 		if op == "off" || op == "reboot" {
 			n.FenceOp = op
 		}
 		n.Vacant, n.Seen = false, true
-		action.Fence(u.c, n, "fencing was requested", false)
+		action.Fence(u.c, n, cib.FencingRequested, false)
 	}
 }
 

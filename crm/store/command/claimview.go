@@ -47,7 +47,7 @@ func (s *State) UnsettledClaims() (list []UnsettledClaim) {
 		}
 		h := histories[i]
 		known := readHistory(h)
-		online := st.CRMD != "" && st.CRMD != "0"
+		online := st.CRMD != "" && st.CRMD != "0" && !s.Remote(c.Node).outOfReach()
 		doubt := DoubtNeedsProbe
 		switch {
 		case c.State == ClaimUnprobed:

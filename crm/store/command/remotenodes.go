@@ -35,6 +35,11 @@ type RemoteNode struct {
 // Vacant reports whether the node is known to run nothing.
 func (r *RemoteNode) Vacant() bool { return r == nil || r.Node.Incarnation == 0 }
 
+// outOfReach reports whether nothing can be probed on the node until something else has happened: it is lost, or the host of a guest has gone.
+func (r *RemoteNode) outOfReach() bool {
+	return r != nil && (r.Absent || r.Launcher != "" && r.Relay == "")
+}
+
 // HeldBy reports whether the cluster counts on that connection of that member.
 func (r *RemoteNode) HeldBy(member string, connection uint64) bool {
 	return r != nil && r.Relay == member && r.Connection == connection
