@@ -292,7 +292,9 @@ func (c *cluster) waitFencing(node string, known int64, deadline time.Time, with
 			return nil
 		}
 		// The cluster tries a failed one again, from another member.
-		failed := slices.DeleteFunc(slices.Clone(s.Fencing), func(f command.FencingRecord) bool { return f.Target != node || f.OK || f.Late || f.Index <= c.state.Index })
+		failed := slices.DeleteFunc(slices.Clone(s.Fencing), func(f command.FencingRecord) bool {
+			return f.Target != node || f.OK || f.Late || f.Index <= c.state.Index
+		})
 		online := slices.DeleteFunc(slices.Clone(s.Members), func(m command.Member) bool { return !m.Online })
 		if len(failed) >= max(len(online), 1) && (!withdrawn || !s.BeingFenced(node)) {
 			return coded(exitError, "%s was not fenced: %s", node, last.Detail)
