@@ -209,8 +209,6 @@ func (o *Outlook) down(n *model.Node) notice {
 	case f == nil:
 	case f.Confirmed():
 		out.What += fmt.Sprintf("; %s confirmed at %s that it was off", cmp.Or(f.Actor, "an administrator"), admin.Clock(time.UnixMilli(f.Ended)))
-	case l == nil: // it may have been back since
-		out.What += fmt.Sprintf("; it was last fenced at %s (%s by %s)", admin.Clock(time.UnixMilli(f.Ended)), f.Op, f.By)
 	default:
 		out.What += fmt.Sprintf("; it was fenced at %s (%s by %s)", admin.Clock(time.UnixMilli(f.Ended)), f.Op, f.By)
 		if f.Op == "reboot" {
