@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"regexp"
+	"sync"
 	"unicode/utf16"
 	"unicode/utf8"
 )
@@ -47,11 +48,13 @@ func DecodeText(data []byte) ([]byte, error) {
 	return []byte(string(utf16.Decode(units))), nil
 }
 
-// latin1Declaration matches an XML declaration up to the end of the name of that encoding.
-var latin1Declaration = regexp.MustCompile(`^(<\?xml\s[^>]*encoding\s*=\s*["'])(?i:iso[-_]?8859-1|latin-?1)(["'])`)
+// latin1Declaration matches an XML declaration up to the end of the name of that encoding. Most calls of a tool read no text.
+var latin1Declaration = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(<\?xml\s[^>]*encoding\s*=\s*["'])(?i:iso[-_]?8859-1|latin-?1)(["'])`)
+})
 
 func fromLatin1(data []byte) []byte {
-	at := latin1Declaration.FindSubmatchIndex(data[:min(len(data), 200)])
+	at := latin1Declaration().FindSubmatchIndex(data[:min(len(data), 200)])
 	if at == nil {
 		return data
 	}

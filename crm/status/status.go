@@ -484,12 +484,6 @@ func role(r *model.Resource) model.Role {
 	return highest
 }
 
-// promotable reports whether r is in a promotable clone, or is one.
-func promotable(r *model.Resource) bool {
-	t := r.Top(false)
-	return t.Clone != nil && t.Clone.Promotable
-}
-
 // pendingWord is how a pending operation shows in the place of the role; "" = it does not.
 func pendingWord(task string) string {
 	switch task {
@@ -602,7 +596,7 @@ func (p *printer) flags(r *model.Resource, node *model.Node) []string {
 	case model.RoleStopped:
 		f = append(f, "disabled")
 	case model.RoleUnpromoted:
-		if promotable(r) {
+		if r.InPromotable() {
 			f = append(f, "target-role:"+r.TargetRole)
 		}
 	}
@@ -627,7 +621,7 @@ func (p *printer) flags(r *model.Resource, node *model.Node) []string {
 // isDisabled reports whether the configuration keeps r from its full role.
 func isDisabled(r *model.Resource) bool {
 	target := model.ParseRole(r.TargetRole)
-	return target == model.RoleStopped || target == model.RoleUnpromoted && promotable(r)
+	return target == model.RoleStopped || target == model.RoleUnpromoted && r.InPromotable()
 }
 
 // attrs formats the attributes of a collective's header.

@@ -46,7 +46,7 @@ func NodeKind(n *model.Node) string {
 
 // Role is the role of a primitive as it is shown: a promotable one that was merely started is unpromoted.
 func Role(r *model.Resource) model.Role {
-	if r.Role == model.RoleStarted && promotable(r) {
+	if r.Role == model.RoleStarted && r.InPromotable() {
 		return model.RoleUnpromoted
 	}
 	return r.Role

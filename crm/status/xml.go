@@ -577,7 +577,7 @@ func (x *xmlWriter) primitive(r *model.Resource) {
 	switch {
 	case role == model.RoleUnknown:
 		role = model.RoleStopped
-	case role == model.RoleStarted && promotable(r):
+	case role == model.RoleStarted && r.InPromotable():
 		role = model.RoleUnpromoted
 	}
 	var a attributes

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/crm/cib/xmltree"
 )
 
 // Limits on what is read. They are far above every real document and keep a hostile one from taking memory
@@ -125,13 +127,9 @@ func (s *scanner) prolog() {
 			return
 		}
 		declaration := rest[5:end]
-		if encoding := pseudoAttribute(declaration, "encoding"); encoding != "" {
-			switch strings.ToLower(encoding) {
-			case "utf-8", "utf8", "us-ascii", "ascii", "utf-16": // of UTF-16 it was decoded already
-			default:
-				s.fail(s.pos, "encoding %q is not read; convert the text to UTF-8", bounded(encoding))
-				return
-			}
+		if encoding := pseudoAttribute(declaration, "encoding"); encoding != "" && !xmltree.ReadAsUTF8(encoding) {
+			s.fail(s.pos, "encoding %q is not read; convert the text to UTF-8", bounded(encoding))
+			return
 		}
 		if version := pseudoAttribute(declaration, "version"); version != "" && !strings.HasPrefix(version, "1.") {
 			s.fail(s.pos, "XML version %q is not read; expected 1.0", bounded(version))

@@ -105,6 +105,11 @@ const (
 	MaxSize = 64 << 20
 )
 
+// ReadAsUTF8 reports whether a text that declares this encoding is read as it is. One in UTF-16 was decoded before.
+func ReadAsUTF8(encoding string) bool {
+	return slices.Contains([]string{"utf-8", "utf8", "us-ascii", "ascii", "utf-16"}, strings.ToLower(encoding))
+}
+
 // Parse reads one element with everything in it but comments.
 func Parse(data []byte) (*Element, error) { return ParseXML(data, false) }
 
@@ -115,7 +120,7 @@ func ParseXML(data []byte, comments bool) (*Element, error) {
 	}
 	d := xml.NewDecoder(bytes.NewReader(data))
 	d.CharsetReader = func(name string, input io.Reader) (io.Reader, error) {
-		if slices.Contains([]string{"utf8", "us-ascii", "ascii", "utf-16"}, strings.ToLower(name)) { // UTF-16 was decoded before
+		if ReadAsUTF8(name) {
 			return input, nil
 		}
 		return nil, errors.New("this encoding is not read; convert the text to UTF-8")

@@ -16,9 +16,6 @@ const (
 	bundleRemote  = "#connection-with-remote-connection"
 )
 
-// onMembers names the ban from remote nodes of what runs on members only. No constraint can have this id.
-const onMembers = "remote node"
-
 // containerScore is the preference of a bundle connection for the host of its container.
 const containerScore = 10000
 
@@ -121,7 +118,7 @@ func (a *assigner) locateOne(l *model.Location, r *model.Resource, zero bool) {
 			kind := model.OriginLocation
 			if l.Health {
 				kind = model.OriginHealth
-			} else if l.ID == onMembers {
+			} else if l.ID == model.OnMembers {
 				kind = model.OriginContainer
 			}
 			a.origin(r, at.Node, model.Origin{Kind: kind, ID: l.ID, Number: s, Text: l.Text})
@@ -134,7 +131,7 @@ func (a *assigner) locateOne(l *model.Location, r *model.Resource, zero bool) {
 
 // keepOnMembers bans a bundle from remote nodes and guests, since only a member on the same machine reaches its containers.
 func (a *assigner) keepOnMembers(bundle *model.Resource) {
-	l := &model.Location{ID: onMembers, Resource: bundle}
+	l := &model.Location{ID: model.OnMembers, Resource: bundle}
 	for _, n := range a.c.Nodes {
 		if n.IsRemoteKind() {
 			l.Nodes = append(l.Nodes, model.LocationNode{Node: n, Score: model.MinInfinity})
@@ -282,9 +279,9 @@ func (a *assigner) internal(r *model.Resource) {
 		if !n.IsRemoteKind() || n.Connection == nil && !r.Connection {
 			continue
 		}
-		a.ban(r, n, model.OriginContainer, onMembers)
+		a.ban(r, n, model.OriginContainer, model.OnMembers)
 		if r.Connection && r.IsGuestConnection && r.Replica == nil && r.Launcher != nil {
-			a.ban(r.Launcher, n, model.OriginContainer, onMembers)
+			a.ban(r.Launcher, n, model.OriginContainer, model.OnMembers)
 		}
 	}
 }

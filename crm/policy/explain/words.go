@@ -65,7 +65,7 @@ func words(c *model.Cluster, r *model.Resource, n *model.Node, o model.Origin) s
 	case model.OriginInstance:
 		return limit(c, o)
 	case model.OriginContainer:
-		if o.ID == "remote node" {
+		if o.ID == model.OnMembers {
 			return "it can run on members only"
 		}
 		return strings.TrimSpace("bound to its container " + o.ID)

@@ -50,6 +50,12 @@ func (r *Resource) AnyActive() bool {
 	return len(r.Active) > 0 || slices.ContainsFunc(r.Children, (*Resource).AnyActive)
 }
 
+// InPromotable reports whether r is a promotable clone or part of one. A bundle around that is neither.
+func (r *Resource) InPromotable() bool {
+	top := r.Top(false)
+	return top.Clone != nil && top.Clone.Promotable
+}
+
 // InClone returns the clone that r is an instance of, or in an instance of; nil = none.
 func (r *Resource) InClone() *Resource {
 	for p := r.Parent; p != nil; p = p.Parent {

@@ -495,6 +495,9 @@ const (
 	OriginClaim // the resource may be active on the node that ID names
 )
 
+// OnMembers is the ID of the origin that bans from remote nodes what runs on members only. No constraint can have this id.
+const OnMembers = "remote node"
+
 // LiveBundle reports whether a resource is a bundle with a primitive in a live cluster.
 func (r *Resource) LiveBundle() bool {
 	return r.Bundle != nil && len(r.Bundle.Replicas) > 0 && r.Bundle.Replicas[0].Live()

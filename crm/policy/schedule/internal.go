@@ -43,7 +43,7 @@ func (s *scheduler) internalPrimitive(r *model.Resource) {
 		return
 	}
 	s.order(r, stop, r, start, model.Seq|model.PullThen|model.RestartPair)
-	if promotable(r) || r.Role > model.RoleUnpromoted {
+	if r.InPromotable() || r.Role > model.RoleUnpromoted {
 		s.order(r, demote, r, stop, model.PullFirstPromoted)
 		s.order(r, start, r, promote, model.Gate)
 	}
@@ -118,7 +118,7 @@ func (s *scheduler) internalGroup(g *model.Resource) {
 	s.order(g, stopped, g, start, model.Seq)
 	s.order(g, start, g, running, model.Gate)
 	ordered := !g.GroupUnordered
-	promotes := promotable(g)
+	promotes := g.InPromotable()
 	var previous, lastActive *model.Resource
 	for _, m := range g.Children {
 		s.internal(m)

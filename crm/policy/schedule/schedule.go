@@ -159,11 +159,5 @@ func anonymous(r *model.Resource) bool {
 	return top.Clone != nil && !top.Clone.Unique
 }
 
-// promotable reports whether the topmost ancestor of r, not counting a bundle, is a promotable clone.
-func promotable(r *model.Resource) bool {
-	top := r.Top(false)
-	return top.Clone != nil && top.Clone.Promotable
-}
-
 // mayMigrate reports whether r is configured for live migration, unless its history speaks against it.
 func mayMigrate(r *model.Resource) bool { return r.AllowMigrate && !r.NotMigratable }

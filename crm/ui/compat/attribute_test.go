@@ -55,7 +55,6 @@ func TestAttributeTools(t *testing.T) {
 		{"attrd_updater -Q -n pingd -N n2", 0, "name=\"pingd\" host=\"n2\" value=\"\"\n", ""},
 		{"attrd_updater -Q -n nope -N n2", 105, "", "nope"},
 		{"attrd_updater -n pingd -Y", 64, "", "--delay"},
-		{"attrd_updater -n pingd -Y", 64, "", "--delay"},
 		{"attrd_updater -n pingd -U 1 -d soon", 64, "", "soon"},
 		{"attrd_updater -n pingd -U 300 -d 0", 0, "", ""}, // it is so already
 		{"attrd_updater -n pingd -p -U 1 -d 5s", 1, "", "running cluster"},

@@ -67,11 +67,10 @@ func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
 
 // promotable reports whether r is a promotable clone or bundle, or part of one.
 func promotable(r *model.Resource) bool {
-	top := r.Top(true)
-	if top.Bundle != nil && top.Bundle.Inner != nil {
-		top = top.Bundle.Inner
+	if bundle := r.Top(true).Bundle; bundle != nil && bundle.Inner != nil {
+		r = bundle.Inner
 	}
-	return top.Clone != nil && top.Clone.Promotable
+	return r.InPromotable()
 }
 
 // request completes an order for a resource. An instance stands for its primitive.

@@ -354,12 +354,12 @@ func (o *stonithOptions) unfence(c *cluster) error {
 		return coded(exitNoSuch, "no fence device is configured for %s", n.Name)
 	}
 	ask := command.Attribute{Node: n.Name, Name: command.UnfenceAttribute, Value: strconv.FormatUint(c.state.Index, 10)}
-	if err := c.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{ask}}); err != nil {
+	if err := c.proposeAttribute(ask); err != nil {
 		return err
 	}
 	err = c.waitUnfencing(n.Name, time.Now().Add(o.timeout))
 	ask.Value, ask.Delete = "", true
-	return errors.Join(err, c.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{ask}}))
+	return errors.Join(err, c.proposeAttribute(ask))
 }
 
 // fence asks the cluster for the fencing of a node and waits until it is recorded.
@@ -384,7 +384,7 @@ func (o *stonithOptions) fence(c *cluster) error {
 	}
 	// The policy fences a node that has this attribute, in the way that it names.
 	ask := command.Attribute{Node: n.Name, Name: "terminate", Value: o.what}
-	if err := c.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{ask}}); err != nil {
+	if err := c.proposeAttribute(ask); err != nil {
 		return err
 	}
 	err = c.waitFencing(n.Name, known, since.Add(o.timeout), false)
@@ -393,13 +393,17 @@ func (o *stonithOptions) fence(c *cluster) error {
 	}
 	// The caller hears that it has failed, so the node must not be switched off when the device is repaired.
 	ask.Value, ask.Delete = "", true
-	if left := c.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{ask}}); left != nil {
+	if left := c.proposeAttribute(ask); left != nil {
 		return fmt.Errorf("%w; the cluster keeps trying until \"crm node status-attr %s delete terminate\"", err, n.Name)
 	}
 	if exitCode(err) != exitError {
 		return err
 	}
 	return c.waitFencing(n.Name, known, since.Add(o.timeout), true)
+}
+
+func (c *cluster) proposeAttribute(a command.Attribute) error {
+	return c.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{a}})
 }
 
 func lastFencing(s *command.State, node string) *command.FencingRecord {

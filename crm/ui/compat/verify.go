@@ -81,15 +81,16 @@ func verify(o *output, data []byte, verbose bool, save string) error {
 	invalid := coded(exitConfig, "Errors found during check: config not valid")
 	doubtful := coded(exitConfig, "Warnings found during check: config may not be valid")
 	doc, problems, err := cibxml.Read(data)
+	root, unread := parseTree(data) // a sound document may be too large for a tree
 	switch {
 	case err != nil:
-		if root, err := parseTree(data); err == nil && root.Name != "cib" {
+		if unread == nil && root.Name != "cib" {
 			return coded(exitProtocol, "This tool can only check complete configurations (i.e. those starting with <cib>).")
 		}
 	case !bytes.Contains(data, []byte("<configuration")):
 		err = errors.New("the document has no configuration")
 	case olderSchema(doc.Head.ValidateWith, status.PacemakerSchema):
-		if root, unread := parseTree(data); unread == nil { // else it is too large for a tree
+		if unread == nil {
 			err = schemaViolation(root)
 		}
 	default:
@@ -105,7 +106,7 @@ func verify(o *output, data []byte, verbose bool, save string) error {
 		}
 	}
 	wrong := false
-	if root, unread := parseTree(data); unread == nil {
+	if unread == nil {
 		for _, text := range typos(root) {
 			wrong = true
 			o.warn("error: %s", text)
