@@ -55,6 +55,18 @@ func TestCibadmin_TakesBackWhatItShows(t *testing.T) {
 	}
 }
 
+func TestCibadmin_BumpOutdatesASavedDocument(t *testing.T) {
+	c := newCluster(t, ordered)
+	saved, before := writeFile(t, "saved.xml", c.tool("cibadmin -Q")), c.must("crm configure show")
+	c.tool("cibadmin --bump")
+	if said, ok := c.run("cibadmin --replace -x " + saved); ok || !strings.Contains(said, "older than") {
+		t.Errorf("the saved document gets the answer %q", said)
+	}
+	if after := c.must("crm configure show"); after != before {
+		t.Errorf("the configuration has changed:\n%s", after)
+	}
+}
+
 func TestCrmResource_FailsAPrimitive(t *testing.T) {
 	c := newCluster(t, ordered)
 	node := strings.TrimSpace(c.tool("crm_resource -r web -W -Q"))

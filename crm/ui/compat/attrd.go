@@ -13,6 +13,7 @@ type attrdOptions struct {
 	output
 	pattern    *regexp.Regexp
 	name, node string
+	set        string
 	all        bool
 	change     command.Attribute
 	delay      bool   // a dampening was given
@@ -45,7 +46,7 @@ func (o *attrdOptions) options() []option {
 		{short: 'N', long: "node", value: true, arg: "NODE", help: "of this node (default: where the command runs)", set: text(&o.node)},
 		{short: 'A', long: "all", help: "with --query: of all nodes", set: flag(&o.all)},
 		{short: 'p', long: "private", help: "a new attribute is never written to the configuration's status, so that no rule sees it", set: flag(&o.change.Private)},
-		{short: 's', long: "set", value: true, arg: "ID", help: "accepted; there is one set", set: ignored},
+		{short: 's', long: "set", value: true, arg: "ID", help: "a node has one set, and the value goes there with a warning", set: text(&o.set)},
 		{short: 'S', long: "section", value: true, arg: "SECTION", help: "accepted; attributes live in the status", set: ignored},
 		{short: 'l', long: "lifetime", value: true, arg: "LIFETIME", help: "accepted; the lifetime ends when the node leaves", set: ignored},
 		{short: 'q', long: "quiet", help: "accepted", set: ignored},
@@ -106,6 +107,9 @@ func (o *attrdOptions) run(rest []string) error {
 		o.change.SetDelay, o.change.KeepValue = true, true
 	case "delete":
 		o.change.Delete = true
+	}
+	if o.set != "" && (o.what == "update" || o.what == "both") {
+		o.warn("attrd_updater: no set %s is made: the value goes into the one set of transient attributes that a node has", o.set)
 	}
 	names, err := o.names()
 	if err != nil {

@@ -67,6 +67,13 @@ func TestAttrd_OldDaemon(t *testing.T) {
 	}
 }
 
+func TestAttrd_SaysThatItMakesNoSet(t *testing.T) {
+	got := proposals(t)
+	if code, _, errs := runTool(t, "attrd_updater -n a -U 1 --set own"); code != 0 || len(got) != 1 || !strings.Contains(errs, "no set own is made") {
+		t.Errorf("exit %d, %q, %d proposals; want one and a warning", code, errs, len(got))
+	}
+}
+
 // Decisions read the attributes of such a resource on the host, so an agent that names no node has to write them there.
 func TestAttrd_ContainerAttributeTarget(t *testing.T) {
 	got := proposals(t)

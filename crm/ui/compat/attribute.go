@@ -45,9 +45,9 @@ func (o *attributeOptions) options() []option {
 		{short: 'N', long: "node", old: []string{"node-uname"}, value: true, arg: "NODE", help: "of this node (default: where the command runs)", set: text(&o.node)},
 		{short: 'U', long: "uname", value: true, arg: "NODE", help: "the same as --node", set: text(&o.node)},
 		{short: 'l', long: "lifetime", value: true, arg: "LIFETIME", help: "reboot: until the node restarts; forever: part of the configuration",
-			set: func(s string) error { o.lifetime, o.kind = s, ""; return nil }},
+			set: o.setLifetime},
 		{short: 't', long: "type", value: true, arg: "SECTION", help: "crm_config, nodes, status, rsc_defaults or op_defaults; of this and --lifetime, the last counts",
-			set: func(s string) error { o.lifetime, o.kind = "", s; return nil }},
+			set: o.setType},
 		{short: 's', long: "set-name", value: true, arg: "ID", help: "in the set with this id", set: text(&o.set)},
 		{short: 'z', long: "utilization", help: "a utilization attribute of the node", set: flag(&o.util)},
 		{long: "score", help: "accepted; value++ and value+=N always add", set: ignored},
@@ -70,28 +70,33 @@ func (o *attributeOptions) setPromotion(resource string) error {
 	return nil
 }
 
+func (o *attributeOptions) setLifetime(lifetime string) error {
+	if !slices.Contains([]string{"", "reboot", "forever"}, lifetime) {
+		return fmt.Errorf("%q is none of reboot, forever", lifetime)
+	}
+	o.lifetime, o.kind = lifetime, ""
+	return nil
+}
+
+func (o *attributeOptions) setType(kind string) error {
+	if !slices.Contains([]string{"", "crm_config", "nodes", "status", "rsc_defaults", "op_defaults", "reboot", "forever"}, kind) {
+		return fmt.Errorf("%q is none of crm_config, nodes, status, rsc_defaults, op_defaults", kind)
+	}
+	o.lifetime, o.kind = "", kind
+	return nil
+}
+
 // section says where the attribute lives: status, nodes, crm_config, rsc_defaults or op_defaults.
-func (o *attributeOptions) section() (string, error) {
-	switch o.lifetime {
-	case "", "reboot", "forever":
-	default:
-		return "", coded(exitUsage, "lifetime %q is none of reboot, forever", o.lifetime)
+func (o *attributeOptions) section() string {
+	switch {
+	case o.kind == "crm_config", o.kind == "rsc_defaults", o.kind == "op_defaults":
+		return o.kind
+	case o.kind == "status", o.kind == "reboot", o.lifetime == "reboot", o.promotion && o.lifetime == "" && o.kind == "":
+		return "status"
+	case o.kind == "" && o.node == "" && o.lifetime == "" && !o.util:
+		return "crm_config"
 	}
-	switch o.kind {
-	case "crm_config", "rsc_defaults", "op_defaults":
-		return o.kind, nil
-	case "status", "reboot":
-		return "status", nil
-	case "nodes", "forever", "":
-		switch {
-		case o.lifetime == "reboot", o.promotion && o.lifetime == "" && o.kind == "":
-			return "status", nil
-		case o.kind == "" && o.node == "" && o.lifetime == "" && !o.util:
-			return "crm_config", nil
-		}
-		return "nodes", nil
-	}
-	return "", coded(exitUsage, "type %q is none of crm_config, nodes, status, rsc_defaults, op_defaults", o.kind)
+	return "nodes"
 }
 
 func crmAttribute(io IO, args []string) int {
@@ -149,11 +154,8 @@ func (o *attributeOptions) run(rest []string) error {
 		}
 		o.name = "master-" + o.resource
 	}
-	section, err := o.section()
-	changing := o.update || o.del
+	section, changing := o.section(), o.update || o.del
 	switch {
-	case err != nil:
-		return err
 	case o.update && o.del || o.query && changing:
 		return coded(exitUsage, "only one of --query, --update and --delete")
 	case o.pattern != nil && o.name != "":
@@ -166,7 +168,7 @@ func (o *attributeOptions) run(rest []string) error {
 		return coded(exitUsage, "Error: must specify attribute name or pattern to update")
 	}
 	o.names = optionNames[section]
-	err = o.work(section)
+	err := o.work(section)
 	var stock *stockError
 	if errors.As(err, &stock) || libraryText(err) == "" || exitCode(err) == exitNotConnected {
 		return err

@@ -35,7 +35,7 @@ func (o *cibadminOptions) table() []option {
 		{short: 'D', long: "delete", help: "delete the first object that matches", set: do("delete")},
 		{short: 'd', long: "delete-all", help: "with --xpath and --force: delete all that match", set: do("delete-all")},
 		{short: 'E', long: "erase", help: "with --force: delete the whole configuration", set: do("erase")},
-		{short: 'B', long: "bump", help: "count the configuration's epoch up (of a file; a cluster counts changes itself)", set: do("bump")},
+		{short: 'B', long: "bump", help: "count the configuration's epoch up", set: do("bump")},
 		{short: 'u', long: "upgrade", help: "with --force: bring a file to the newest schema (a cluster understands all)", set: do("upgrade")},
 		{short: 'P', long: "patch", help: "apply a patch that crm_diff made", set: do("patch")},
 		{short: '5', long: "md5-sum", help: "show the checksum of the XML that is given", set: do("md5-sum")},

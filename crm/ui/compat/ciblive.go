@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/cib/xmltree"
@@ -24,6 +25,9 @@ func (o *cibadminOptions) changeLive(f *frame, given *xmltree.Element, path *xml
 		return err
 	}
 	defer end()
+	if o.what == "bump" {
+		return c.bump()
+	}
 	if given != nil {
 		// A saved document may be that of another day or cluster: its addresses and timings are not taken over.
 		given.Each(func(e *xmltree.Element) bool {
@@ -66,6 +70,13 @@ func (o *cibadminOptions) changeLive(f *frame, given *xmltree.Element, path *xml
 	}
 	_, err = c.client.Propose(c.ctx, e)
 	return err
+}
+
+// bump counts the epoch up, so that documents that were saved before are outdated. Each change does that, so it writes a node as it is.
+func (c *cluster) bump() error {
+	node := cib.Object{Node: &c.doc.Config.Nodes[0]}
+	changes := []cib.Change{{Kind: cib.KindNode, ID: node.ID(), Object: &node}}
+	return c.backend.Commit(c.ctx, &editor.Snapshot{Doc: c.doc, State: c.state}, changes, editor.Options{Message: "cibadmin --bump"})
 }
 
 // outdated reports whether the whole document is to be replaced by one that was saved before the last change of the configuration.

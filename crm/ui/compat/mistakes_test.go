@@ -30,6 +30,8 @@ func TestTools_RefuseMistakes(t *testing.T) {
 		{"crm_resource|-r|mail|-B|-N|ant|-u|", exitUsage, "is empty"},
 		{"crm_attribute|-N||-n|maintenance-mode|-v|true", exitNoSuch, "is empty"},
 		{"crm_attribute|-N|ant|-n||-D", exitNoSuch, "is empty"},
+		{"crm_attribute|-N|ant|-n|a|-v|1|-l|rebot|-t|nodes", exitUsage, "is none of"},
+		{"crm_attribute|-N|ant|-n|a|-v|1|-t|node|-l|forever", exitUsage, "is none of"},
 		{"crm_standby|-N||-v|on", exitNoSuch, "is empty"},
 		{"crm_ticket|-t|a|-D|", exitNoSuch, "is empty"},
 		{"cibadmin|-Q|-A|", exitNoSuch, "is empty"},
