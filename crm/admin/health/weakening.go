@@ -16,7 +16,7 @@ import (
 func Weakening(before, after *admin.View, now time.Time) (texts []string) {
 	texts = append(fencedAfter(before, after, now), ticketsAfter(before, after, now)...)
 	if before.State != nil {
-		if name := before.State.Readdressed(&after.Document.Config); name != "" {
+		if name := before.State.Readdressed(after.Document); name != "" {
 			texts = append(texts, "after this change: "+name+" is fenced if it does not answer at its new address")
 		}
 	}
