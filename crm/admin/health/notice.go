@@ -116,6 +116,9 @@ func (o *Outlook) lost(node string) *api.Lost {
 // unclean tells of a node that may still run something.
 func (o *Outlook) unclean(n *model.Node) notice {
 	out := notice{Level: levelWait, What: n.Name + " does not answer", Node: n.Name}
+	if n.IsRemoteKind() && !n.Absent && (n.Connection == nil || n.Connection.Removed || stoppedOnPurpose(n.Connection)) {
+		out.What = n.Name + " is not connected, and may still run managed resources"
+	}
 	if n.Online {
 		out.What = n.Name + " is online, but the state of its resources is unknown"
 	}

@@ -67,30 +67,33 @@ func (w *world) movesWithin(service string, from *machine, limit time.Duration) 
 	}
 }
 
+// connectionFaults cost a remote node its connection for a moment, and no more.
+var connectionFaults = map[string]func(w *world, m *machine){
+	"it is moved": func(w *world, m *machine) { w.operator.ban("r1", w.relayOf(m).name, true) },
+	"its member alone does not reach it": func(w *world, m *machine) {
+		w.cutRemote(m, 30*time.Second, w.relayOf(m))
+	},
+	"the target of a move does not reach it": func(w *world, m *machine) {
+		relay := w.relayOf(m)
+		w.cutRemote(m, 30*time.Second, w.machines[(relay.index+1)%len(w.machines)])
+		w.prefer("r1", w.machines[(relay.index+1)%len(w.machines)].name)
+	},
+	"its member loses power": func(w *world, m *machine) { w.powerLossOf(w.relayOf(m)) },
+	"its member stops":       func(w *world, m *machine) { w.leave(w.relayOf(m)) },
+	"the daemon of its member is killed": func(w *world, m *machine) {
+		relay := w.relayOf(m)
+		relay.kill(true)
+		relay.restart(100 * time.Millisecond)
+	},
+	"its own daemon is killed": func(_ *world, m *machine) { m.killRemote(); m.restart(100 * time.Millisecond) },
+	"all is refreshed": func(w *world, _ *machine) {
+		w.operator.once("refresh", &command.Entry{Kind: command.KindForget, Forget: &command.Forget{}})
+		w.operator.cleaned = w.now
+	},
+}
+
 func TestRemote_ServicesOutliveTheirConnection(t *testing.T) {
-	for name, fault := range map[string]func(w *world, m *machine){
-		"it is moved": func(w *world, m *machine) { w.operator.ban("r1", w.relayOf(m).name, true) },
-		"its member alone does not reach it": func(w *world, m *machine) {
-			w.cutRemote(m, 30*time.Second, w.relayOf(m))
-		},
-		"the target of a move does not reach it": func(w *world, m *machine) {
-			relay := w.relayOf(m)
-			w.cutRemote(m, 30*time.Second, w.machines[(relay.index+1)%len(w.machines)])
-			w.prefer("r1", w.machines[(relay.index+1)%len(w.machines)].name)
-		},
-		"its member loses power": func(w *world, m *machine) { w.powerLossOf(w.relayOf(m)) },
-		"its member stops":       func(w *world, m *machine) { w.leave(w.relayOf(m)) },
-		"the daemon of its member is killed": func(w *world, m *machine) {
-			relay := w.relayOf(m)
-			relay.kill(true)
-			relay.restart(100 * time.Millisecond)
-		},
-		"its own daemon is killed": func(_ *world, m *machine) { m.killRemote(); m.restart(100 * time.Millisecond) },
-		"all is refreshed": func(w *world, _ *machine) {
-			w.operator.once("refresh", &command.Entry{Kind: command.KindForget, Forget: &command.Forget{}})
-			w.operator.cleaned = w.now
-		},
-	} {
+	for name, fault := range connectionFaults {
 		t.Run(name, func(t *testing.T) {
 			withRemotes(t, func(w *world) {
 				fault(w, w.machineByName("r1"))

@@ -71,7 +71,7 @@ func (u *unpacker) status() {
 	}
 	for i := range st.Nodes {
 		if work[i] == nil && st.Nodes[i].Name != "" {
-			if n := u.nodeOf(&st.Nodes[i]); n != nil && (c.Options.FencingEnabled || u.ready(n)) {
+			if n := u.nodeOf(&st.Nodes[i]); n != nil && (c.Options.FencingEnabled || u.ready(n) || disconnected(n)) {
 				work[i] = n
 				u.nodeHistory(n, &st.Nodes[i])
 			} else if n != nil {
@@ -119,6 +119,8 @@ func (u *unpacker) ready(n *model.Node) bool {
 	switch {
 	case n.IsGuestKind():
 		return conn != nil && conn.Role == model.RoleStarted && conn.Launcher != nil && conn.Launcher.Role == model.RoleStarted
+	case n.Kind == model.RemoteNode && n.Absent && !o.FencingEnabled:
+		return false // like a member that was lost, it is taken to run nothing
 	case n.Kind == model.RemoteNode:
 		return conn != nil && (conn.Role == model.RoleStarted || o.ShutdownLock)
 	}
@@ -387,7 +389,10 @@ func (u *unpacker) remoteNode(n *model.Node, s *cib.NodeState) {
 		slices.ContainsFunc(n.Connection.Launcher.Active, func(host *model.Node) bool { return host.Maintenance }) {
 		n.Maintenance = true
 	}
-	n.ProbesDisabled = n.ProbesDisabled || n.Live && n.Connection != nil && n.Connection.Removed
+	// Live is not set for a node that only the history of its connection has made.
+	if _, live := cib.Value(s.Attributes, cib.ResumableAttribute); live && n.Connection != nil && n.Connection.Removed {
+		n.ProbesDisabled = true
+	}
 	u.discovery(n)
 	if op := n.Attributes["terminate"]; Terminates(op) && u.c.Options.FencingEnabled {
 		if op == "off" || op == "reboot" {

@@ -15,17 +15,13 @@ func NotJoined(name string) string {
 	return name + ` has not joined: make a token with "crm cluster token create --remote ` + name + `", and use it there with "crm cluster join --remote"`
 }
 
-// showRemotes tells a decision what is known of remote nodes beyond their history (docs/policy/state.md 4).
-func (s *State) showRemotes(ed *cib.Editor) {
+// showRemotes tells a decision what is known of remote nodes beyond their history (docs/policy/state.md 4). It returns the entries that
+// the list of nodes lacks: a node whose connection was deleted has to stay one while resources may run there.
+func (s *State) showRemotes(ed *cib.Editor) (left []cib.Node) {
 	configured := connections(&s.Document.Config)
 	for _, name := range slices.Sorted(maps.Keys(configured)) {
 		r := s.Remote(name)
-		at := ed.Node(name, name)
-		if r != nil && r.Absent {
-			ed.SetTransient(at, cib.AbsentAttribute, "true")
-		} else if !r.Vacant() {
-			ed.SetTransient(at, cib.ResumableAttribute, "true")
-		}
+		showReach(ed, name, r)
 		if !r.Vacant() {
 			continue
 		}
@@ -37,18 +33,49 @@ func (s *State) showRemotes(ed *cib.Editor) {
 		}
 		showVacant(ed, name)
 	}
-	// The history of a deleted connection still makes a node, which would be fenced as one that was never seen.
+	for _, r := range s.Remotes {
+		name := r.Node.Name
+		if _, ok := configured[name]; ok || r.Vacant() {
+			continue
+		}
+		showReach(ed, name, r)
+		if !r.Node.Online && s.Document.Config.Node(name) == nil && len(s.ClaimedOn(name)) > 0 {
+			left = append(left, *(&cib.RemoteNode{Name: name}).Entry())
+		}
+	}
+	s.showDeletedConnections(ed, configured)
+	return left
+}
+
+// showDeletedConnections completes the history of connections that are not configured any more, which still makes their nodes.
+func (s *State) showDeletedConnections(ed *cib.Editor, configured map[string]connection) {
 	for i := range s.Document.Status.Nodes {
-		history := s.Document.Status.Nodes[i].History
-		for j := range history {
-			h := &history[j]
-			if !cib.IsConnectionAgent(h.Class, h.Provider, h.Type) || s.Node(h.ID) != nil {
+		st := &s.Document.Status.Nodes[i]
+		for j := range st.History {
+			h := &st.History[j]
+			if !cib.IsConnectionAgent(h.Class, h.Provider, h.Type) {
 				continue
 			}
-			if _, ok := configured[h.ID]; !ok {
-				showVacant(ed, h.ID)
+			if _, ok := configured[h.ID]; ok {
+				continue
+			}
+			if s.Node(h.ID) == nil {
+				showVacant(ed, h.ID) // else it would be fenced as one that was never seen
+			} else if r := s.Remote(h.ID); r != nil && r.Launcher != "" { // which has to stop after what runs in the guest
+				n := ed.Node(st.Name, st.ID)
+				at := ed.History(n, h.ID, *h)
+				ed.State(n).History[at].Container = r.Launcher
 			}
 		}
+	}
+}
+
+func showReach(ed *cib.Editor, name string, r *RemoteNode) {
+	at := ed.Node(name, name)
+	if r != nil && r.Absent {
+		ed.SetTransient(at, cib.AbsentAttribute, "true")
+	} else if !r.Vacant() {
+		ed.SetTransient(at, cib.ResumableAttribute, "true")
 	}
 }
 

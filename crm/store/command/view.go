@@ -41,8 +41,9 @@ func PolicyDocument(s *State, leader string) *cib.Document {
 	s.migrations(ed)
 	s.awaited(ed)
 	s.describeRemoved(ed)
-	s.showRemotes(ed)
+	left := s.showRemotes(ed)
 	d := *ed.Document()
+	d.Config.Nodes = append(slices.Clip(d.Config.Nodes), left...)
 	armed := func(m Member) bool { _, armed := Watchdog(s, m.Name); return armed }
 	if _, relied := WatchdogTimeout(&d); relied && slices.ContainsFunc(s.Members, armed) {
 		// The policy takes it for a fence device. Which nodes have a watchdog is known to who fences.
