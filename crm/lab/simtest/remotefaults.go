@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -26,6 +27,7 @@ var remoteFaults = []fault{
 	{"remote stop fails", func(w *world) { w.anyRemote().service(w.services()[w.rng.IntN(len(w.services()))]).noStop = true }},
 	{"remote runner dies", func(w *world) { w.anyRemote().killRunner() }},
 	{"remote fenced by hand", (*world).fenceRemoteByHand},
+	{"remote deleted", (*world).deleteRemote},
 }
 
 // faultChoices are the faults that a schedule draws from.
@@ -121,6 +123,61 @@ func (w *world) fenceRemoteByHand() {
 		Attributes: []command.Attribute{{Node: m.name, Name: "terminate", Value: "true"}}})
 }
 
+// deleteRemote takes the resource that provides a node out of the configuration for a while, whatever runs there, as cibadmin allows it.
+func (w *world) deleteRemote() {
+	at, s := w.rng.IntN(len(w.remotes)), w.newestState()
+	m := w.remotes[at]
+	returning := func(j *job) bool { return j.name == "definition of "+movable[at] }
+	if s == nil || w.deleted(m) || m.remote.definition != nil || slices.ContainsFunc(w.operator.pending, returning) {
+		return
+	}
+	w.tell("operator: deletes %s", movable[at])
+	m.trouble()
+	m.remote.definition = s.Document
+	w.operator.do("definition of "+movable[at], func(s *command.State) *command.Entry {
+		doc := s.Document.Clone()
+		doc.Config.Resources = slices.DeleteFunc(doc.Config.Resources, func(r *cib.Resource) bool { return r.ID == movable[at] })
+		doc.Config.Constraints = slices.DeleteFunc(doc.Config.Constraints, func(k cib.Constraint) bool { return constrains(&k, movable[at]) })
+		return apply(s, doc)
+	}, nil)
+	w.operator.later(w.between(time.Second, 20*time.Second), func() { w.redefineRemote(at) })
+}
+
+func constrains(k *cib.Constraint, resource string) bool {
+	return k.Resource == resource || k.First == resource
+}
+
+// deleted reports whether no resource provides the node of a remote machine.
+func (w *world) deleted(m *machine) bool {
+	s := w.newestState()
+	return s != nil && s.Document.Config.RemoteNode(m.name) == nil
+}
+
+// redefineRemote puts back what deleteRemote has taken out, except for a ban.
+func (w *world) redefineRemote(at int) {
+	m, id := w.remotes[at], movable[at]
+	saved := m.remote.definition
+	if saved == nil {
+		return
+	}
+	m.remote.definition = nil
+	w.tell("operator: defines %s again", id)
+	w.operator.do("definition of "+id, func(s *command.State) *command.Entry {
+		resource, _ := cib.FindObject(&saved.Config, cib.KindResource, id)
+		if now, is := cib.FindObject(&s.Document.Config, cib.KindResource, id); is { // a deletion that is still on its way conflicts with this
+			return config(s, cib.Change{Kind: cib.KindResource, ID: id, Object: &now})
+		}
+		doc := s.Document.Clone()
+		doc.Config.Resources = append(doc.Config.Resources, resource.Resource)
+		for _, k := range saved.Config.Constraints {
+			if constrains(&k, id) && k.ID != "ban-"+id {
+				doc.Config.Constraints = append(doc.Config.Constraints, k)
+			}
+		}
+		return apply(s, doc)
+	}, nil)
+}
+
 // healRemotes ends their faults.
 func (w *world) healRemotes() {
 	for i, m := range w.remotes {
@@ -132,5 +189,6 @@ func (w *world) healRemotes() {
 			m.powerOn()
 		}
 		w.operator.ban(movable[i], "", false)
+		w.redefineRemote(i)
 	}
 }

@@ -45,11 +45,14 @@ func (w *world) remoteDefinition() (resources, constraints string) {
 type remoteMachine struct {
 	launcher string   // the resource that runs it; "" = it is a machine of its own
 	host     *machine // on which that has run last
+	hostBoot int      // and in which boot of it
 	process  *remoteProcess
 	cuts     map[string]int // by member: the faults that keep it from this machine
 	// troubled says that something has happened that may be a reason to fence it, and troubledAt when last (I24).
 	troubled   bool
 	troubledAt time.Duration
+	// definition is the document from before what provides the node was deleted; nil = it is not deleted.
+	definition *cib.Document
 }
 
 // remoteProcess is the node process there.
@@ -72,6 +75,7 @@ func (w *world) addRemotes() {
 		w.remotes = append(w.remotes, w.newRemote(x[0], x[1]))
 	}
 	w.every(100*time.Millisecond, w.noteTroubles)
+	w.every(100*time.Millisecond, w.noteRebootedHosts)
 }
 
 // newRemote makes a machine that is no member, and has it join if it needs a key.
@@ -127,9 +131,20 @@ func (w *world) placeGuests() {
 		}
 		if holders := w.ledger.holders(g.remote.launcher); len(holders) > 0 {
 			g.remote.host = w.machineByName(holders[0])
+			g.remote.hostBoot = g.remote.host.boot
 			g.powerOn()
 		} else {
 			g.powerOff("its launcher does not run")
+		}
+	}
+}
+
+// noteRebootedHosts takes the next boot of its host as the proof that a deleted guest is off. Its launcher cannot be probed any more.
+func (w *world) noteRebootedHosts() {
+	for _, g := range w.remotes {
+		r := g.remote
+		if r.host != nil && r.host.boot != r.hostBoot && !g.on && w.deleted(g) {
+			w.ledger.fenced(g)
 		}
 	}
 }
@@ -260,6 +275,8 @@ func (w *world) remoteUnrest(s *command.State) string {
 		switch {
 		case !m.online(s):
 			return m.name + " is not online in the document"
+		case m.remote.process != nil && m.remote.process.paused():
+			return m.name + " is paused"
 		case len(s.Remote(m.name).Unreached) > 0:
 			return fmt.Sprintf("%v have not reached %s again", s.Remote(m.name).Unreached, m.name)
 		case m.clones("cd") != want:

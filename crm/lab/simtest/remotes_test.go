@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
@@ -390,5 +391,41 @@ func TestRemote_AddressOfABusyNode(t *testing.T) {
 		w.want(err != nil && strings.Contains(err.Error(), "would be fenced"), "the answer is %v", err)
 		e.Config.Force = true
 		w.want(s.CheckReaddressing(e) == nil, "it is refused in spite of force")
+	})
+}
+
+// The member that holds the connection is fenced while the node stops its resources. Another one sees that through.
+func TestRemote_StopsWhileItsMemberIsFenced(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m := w.machineByName("r1")
+		w.watch(func(s *seen, took *time.Duration, _ *agents.ExitCode) {
+			if s.what() == "stop" && s.node == "r1" {
+				*took = 2 * time.Second
+			}
+		})
+		m.noProcess = true
+		m.leaveRemote()
+		w.run(w.now + 500*time.Millisecond)
+		w.operator.once("fencing", &command.Entry{Kind: command.KindAttributes,
+			Attributes: []command.Attribute{{Node: w.relayOf(m).name, Name: "terminate", Value: "true"}}})
+		w.reach(40*time.Second, "its daemon has ended", func() bool { return m.remote.process == nil })
+		w.want(!slices.ContainsFunc(w.power.log, func(f fencing) bool { return f.target == "r1" }), "the fencings are %v", w.power.log)
+		m.noProcess = false
+		m.start()
+	})
+}
+
+// A live migration to a guest that is started by the same decision waits until the guest is connected.
+func TestGuest_IsConnectedBeforeAMigrationToIt(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		w.dropConstraint("vm-members")
+		restore := w.without(guestLauncher, "")
+		w.run(w.now + 15*time.Second)
+		w.prefer("vm", "g1")
+		w.run(w.now + 2*time.Second)
+		j := w.watch(nil)
+		restore()
+		w.run(w.now + 20*time.Second)
+		w.want(len(j.of("start", guestLauncher, "")) == 1 && len(j.of("migrate_from", "vm", "g1")) == 1, "the guest was restarted, or vm has not migrated")
 	})
 }

@@ -23,7 +23,7 @@ func (s *scheduler) probeClaimed() {
 			if r == nil {
 				r = c.Resource(h.ID + ":0") // any instance of an anonymous clone stands for all
 			}
-			if r == nil || r.Kind != cib.Primitive || r.Removed || hasResult(h) || c.Options.StartupProbes && Discovered(r, n) {
+			if r == nil || r.Kind != cib.Primitive || r.Removed || hasResult(h) || c.Options.StartupProbes && !n.ProbesDisabled && Discovered(r, n) {
 				continue
 			}
 			p := action.Probe(c, r, n)

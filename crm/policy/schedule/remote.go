@@ -25,6 +25,14 @@ func (s *scheduler) behindConnections() {
 		if s.staysConnected(a.Node) {
 			continue
 		}
+		if a.Task == migrateFrom && a.Node.Vacant { // the source must not send the resource off before the target can take it
+			for _, to := range r.Others {
+				if to.Task == migrateTo {
+					s.afterStartOf(conn, to, 0)
+				}
+			}
+			continue
+		}
 		if a.Task == start {
 			for _, down := range r.Others {
 				if down.Task == stop && down.Node != a.Node {

@@ -192,6 +192,7 @@ func (u *unpacker) removedResource(n *model.Node, h *cib.ResourceHistory) *model
 			for i := range c.Doc.Status.Nodes {
 				if s := &c.Doc.Status.Nodes[i]; node.State == nil && strings.EqualFold(s.Name, r.ID) {
 					node.State = s
+					readReach(node, s)
 				}
 			}
 		}

@@ -49,10 +49,7 @@ func (u *unpacker) status() {
 		} else {
 			fenced, _ := values.Integer(s.NodeFenced)
 			n.NodeFenced = fenced != 0
-			_, n.Vacant = cib.Value(s.Attributes, cib.VacantAttribute)
-			_, n.Absent = cib.Value(s.Attributes, cib.AbsentAttribute)
-			_, n.Resumable = cib.Value(s.Attributes, cib.ResumableAttribute)
-			n.Live = n.Vacant || n.Absent || n.Resumable
+			readReach(n, s)
 			n.ProbesDisabled = n.Vacant && n.IsGuestKind() // other services do not wait until it has booted
 		}
 	}
@@ -90,6 +87,9 @@ func (u *unpacker) status() {
 		if !n.IsRemoteKind() {
 			continue
 		}
+		if needsConnectionToStop(n) {
+			n.Shutdown, n.Standby = false, true
+		}
 		if n.Shutdown && n.Connection != nil {
 			n.Connection.Next = model.RoleStopped
 		}
@@ -97,6 +97,22 @@ func (u *unpacker) status() {
 			u.remoteOnline(n)
 		}
 	}
+}
+
+// readReach reads what a live cluster knows of a node that is no member (docs/policy/state.md 4).
+func readReach(n *model.Node, s *cib.NodeState) {
+	_, n.Vacant = cib.Value(s.Attributes, cib.VacantAttribute)
+	_, n.Absent = cib.Value(s.Attributes, cib.AbsentAttribute)
+	_, n.Resumable = cib.Value(s.Attributes, cib.ResumableAttribute)
+	n.Live = n.Vacant || n.Absent || n.Resumable
+}
+
+// needsConnectionToStop reports whether a remote node has asked to stop, and the member that holds its connection is to be fenced.
+// If the connection ended with that member, the node would be fenced too.
+func needsConnectionToStop(n *model.Node) bool {
+	conn := n.Connection
+	return n.Kind == model.RemoteNode && n.Resumable && action.ShutdownRequested(n) && conn != nil && !conn.Removed && conn.Next != model.RoleStopped &&
+		slices.ContainsFunc(conn.Active, func(member *model.Node) bool { return member.Unclean })
 }
 
 // nodeOf finds the node of a status entry, by id first; nil = not in the configuration.
@@ -389,10 +405,7 @@ func (u *unpacker) remoteNode(n *model.Node, s *cib.NodeState) {
 		slices.ContainsFunc(n.Connection.Launcher.Active, func(host *model.Node) bool { return host.Maintenance }) {
 		n.Maintenance = true
 	}
-	// Live is not set for a node that only the history of its connection has made.
-	if _, live := cib.Value(s.Attributes, cib.ResumableAttribute); live && n.Connection != nil && n.Connection.Removed {
-		n.ProbesDisabled = true
-	}
+	n.ProbesDisabled = n.ProbesDisabled || n.Live && n.Connection != nil && n.Connection.Removed
 	u.discovery(n)
 	if op := n.Attributes["terminate"]; Terminates(op) && u.c.Options.FencingEnabled {
 		if op == "off" || op == "reboot" {

@@ -38,7 +38,13 @@ func (s *State) showRemotes(ed *cib.Editor) (left []cib.Node) {
 		if _, ok := configured[name]; ok || r.Vacant() {
 			continue
 		}
-		showReach(ed, name, r)
+		if r.Launcher != "" && !r.Node.Online { // no device can fence a guest: what it has is left alone until its launcher has stopped
+			at := ed.Node(name, name)
+			ed.SetTransient(at, cib.ResumableAttribute, "true")
+			ed.SetTransient(at, "maintenance", "true")
+		} else {
+			showReach(ed, name, r)
+		}
 		if !r.Node.Online && s.Document.Config.Node(name) == nil && len(s.ClaimedOn(name)) > 0 {
 			left = append(left, *(&cib.RemoteNode{Name: name}).Entry())
 		}
@@ -49,8 +55,7 @@ func (s *State) showRemotes(ed *cib.Editor) (left []cib.Node) {
 
 // showDeletedConnections completes the history of connections that are not configured any more, which still makes their nodes.
 func (s *State) showDeletedConnections(ed *cib.Editor, configured map[string]connection) {
-	for i := range s.Document.Status.Nodes {
-		st := &s.Document.Status.Nodes[i]
+	for _, st := range ed.Document().Status.Nodes {
 		for j := range st.History {
 			h := &st.History[j]
 			if !cib.IsConnectionAgent(h.Class, h.Provider, h.Type) {
@@ -59,9 +64,11 @@ func (s *State) showDeletedConnections(ed *cib.Editor, configured map[string]con
 			if _, ok := configured[h.ID]; ok {
 				continue
 			}
-			if s.Node(h.ID) == nil {
+			r := s.Remote(h.ID)
+			if r.Vacant() && s.Member(h.ID) == nil {
 				showVacant(ed, h.ID) // else it would be fenced as one that was never seen
-			} else if r := s.Remote(h.ID); r != nil && r.Launcher != "" { // which has to stop after what runs in the guest
+			}
+			if r != nil && r.Launcher != "" { // which has to stop after what runs in the guest
 				n := ed.Node(st.Name, st.ID)
 				at := ed.History(n, h.ID, *h)
 				ed.State(n).History[at].Container = r.Launcher
