@@ -65,6 +65,7 @@ test-bundle-db: build ## the guide to a database in a bundle, with Debian's podm
 
 test-remotes: build ## the guides to a remote node and a guest with PostgreSQL, and faults: needs root
 	@.ci/services/remotes.py
+	@.ci/services/remotepair.py
 	@.ci/services/guests.py
 
 test-guest: build ## a guest node in a real virtual machine, with libvirt and an emulated processor, and faults: needs root and an idle host

@@ -247,6 +247,25 @@ def upgrade(d: Database) -> Outcome:
     return Outcome()
 
 
+def host_in_maintenance(d: Database) -> Outcome:
+    """The host of the primary stops in maintenance, and all that is known is probed again. No other instance is promoted."""
+    since, (m, _) = time.time(), d.primary()
+    other = d.lab.any(but=m.name)
+    d.crm("-w", "node", "maintenance", m.name)
+    m.run("crm", "cluster", "stop")
+    for _ in range(2):
+        time.sleep(5)
+        plan = other.run("crm_simulate", "--live-check", "--run")
+        expect("Promote " not in plan, plan)
+        other.run("crm", "resource", "refresh")
+    m.tell("start")
+    d.rest()
+    d.crm("-w", "node", "ready", m.name)
+    changes = [r for r in d.records() if r[0] > since and r[3] in ("promote", "demote")]
+    expect(not changes, f"roles were changed: {changes}")
+    return Outcome()
+
+
 def node_process_killed(d: Database) -> Outcome:
     """The daemon in the container starts its node process again."""
     d.send(signal.SIGKILL, "pacemaker-remoted node")
@@ -335,6 +354,10 @@ def extra(d: Database, podman: str, rest: str = "network control-port=3125", pri
     d.rest()
 
 
+def mappings(folders: dict[str, str]) -> str:
+    return " ".join(f"storage-mapping source-dir={source} target-dir={target}" for source, target in folders.items())
+
+
 def app_runs(d: Database) -> bool:
     return "resource app is running on: box-0" in d.lab.any().run("crm_resource", "--locate", "-r", "app", check=False)
 
@@ -401,6 +424,23 @@ def addresses(d: Database) -> Outcome:
     return Outcome()
 
 
+def deleted(d: Database) -> Outcome:
+    """A bundle is deleted while it runs. Its container waits for the service in it, which is slow to stop."""
+    with open(f"{d.lab.dir}/common/agents/Slow", "w") as f:
+        f.write('#!/bin/sh\n[ "$1" != stop ] || { sleep 5; echo >/lab/stopped; }\nexec /usr/lib/ocf/resource.d/heartbeat/Dummy "$@"\n')
+        os.fchmod(f.fileno(), 0o755)
+    maps = {"/lab": "/lab", "/lab/agents": "/usr/lib/ocf/resource.d/own"}
+    extra(d, f"image={IMAGE} network=host", f"network control-port=3125 storage {mappings(maps)}", "ocf:own:Slow")
+    d.until("the service", lambda: app_runs(d))
+    since = time.time()
+    d.lab.any().run("cibadmin", "--delete", "--xml-text", '<bundle id="box"/>')
+    d.rest()
+    stops = [t for t, *r in d.records() if t > since and r[1:] == ["box-podman-0", "stop", "begins"]]
+    expect(stops and stops[0] > os.path.getmtime(f"{d.lab.dir}/common/stopped"), "the container was stopped before its service")
+    expect("box" not in d.crm("status", "full"), "the status still has the bundle")
+    return Outcome()
+
+
 def start_script(d: Database) -> Outcome:
     """As OpenStack's bundles: a script starts the daemon by its former name, and the container has /run of its host."""
     with open(f"{d.lab.dir}/common/start", "w") as f:
@@ -410,8 +450,7 @@ def start_script(d: Database) -> Outcome:
         os.fchmod(f.fileno(), 0o755)
     maps = {"/run": "/run", "/lab/start": "/start", "/lab/agents": "/usr/lib/ocf/resource.d/own"}
     extra(d, f'image={IMAGE} network=host run-command="/bin/bash /start" options=--user=root',
-          "network control-port=3125 storage " + " ".join(f"storage-mapping source-dir={s} target-dir={t}" for s, t in maps.items()),
-          "ocf:own:Variables")
+          f"network control-port=3125 storage {mappings(maps)}", "ocf:own:Variables")
     m = d.host("box-podman-0")
     m.run("podman", "exec", "box-podman-0", "test", "-e", "/tmp/state")
     says(m.run("crm_node", "-n"), m.name)
@@ -420,8 +459,8 @@ def start_script(d: Database) -> Outcome:
 
 
 CASES = {case.__name__.replace("_", "-"): case for case in (
-    inside, standby, crash, daemon_killed, daemon_restart, upgrade, node_process_killed, database_dies, kill, freeze, pause, stopped_by_hand,
-    power_off, cable, no_quorum, missing_image, missing_agent, no_daemon, addresses, start_script)}
+    inside, standby, crash, daemon_killed, daemon_restart, upgrade, host_in_maintenance, node_process_killed, database_dies, kill, freeze, pause,
+    stopped_by_hand, power_off, cable, no_quorum, missing_image, missing_agent, no_daemon, addresses, deleted, start_script)}
 
 if __name__ == "__main__":
     sys.exit(scenario.main(__doc__, Database, CASES, lambda: bundles.install(PACKAGES)))

@@ -35,8 +35,9 @@ class Group(kinds.Service):
 
 
 class Database(scenario.Scenario):
-    """Three members, and one machine that a guide makes a remote node or a guest."""
+    """Members, and one machine that a guide makes a remote node or a guest."""
     size = 4
+    member_names: tuple[str, ...] = MEMBERS
     service = Group()
     prepare = "mkdir -p /srv/db; install -d -o postgres -g postgres /run/postgresql /var/lib/postgresql"
     # The page, and what it calls the fourth machine.
@@ -45,7 +46,7 @@ class Database(scenario.Scenario):
     def __init__(self, folder: str) -> None:
         machines.NODES[OTHER] = "10.77.0.4"
         super().__init__(folder)
-        self.members, self.other = [self.lab.nodes[name] for name in MEMBERS], self.lab.nodes[OTHER]
+        self.members, self.other = [self.lab.nodes[name] for name in self.member_names], self.lab.nodes[OTHER]
 
     def provide(self) -> None:
         """Makes what the guide needs beside a cluster, with the fourth machine switched on."""
@@ -57,7 +58,8 @@ class Database(scenario.Scenario):
             m.on()
         create(self.members[0])
         lab.form_cluster("lab", self.members)
-        lab.configure(f'primitive power stonith:fence_lab params socket=/lab/power pcmk_host_list="{" ".join(MEMBERS)}" op monitor interval=60s\n')
+        hosts = " ".join(self.member_names)
+        lab.configure(f'primitive power stonith:fence_lab params socket=/lab/power pcmk_host_list="{hosts}" op monitor interval=60s\n')
         self.provide()
         manual.await_node(lab, self.other, member=False)
         self.follow(self.guide, self.for_lab, lambda block: manual.nodes_of(lab, block))
@@ -81,7 +83,7 @@ class Database(scenario.Scenario):
         return self.lab.nodes[self.crm("resource", "status", OTHER).split()[-1]]
 
     def rest(self) -> None:
-        self.until("all machines", lambda: all(m.outer for m in self.lab.nodes.values()))
+        self.until("all machines", lambda: all(m.outer for m in (*self.members, self.other)))
         self.at_rest(self.members)
 
     def settle(self) -> None:

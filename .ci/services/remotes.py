@@ -132,6 +132,66 @@ def members_power_off(d: Remote) -> Outcome:
     return Outcome()
 
 
+def mistyped_address(d: Remote) -> Outcome:
+    """The address of a node that runs resources is not changed, since a wrong one would get it fenced."""
+    for command in (f"crm resource param {OTHER} set server 10.77.0.9", f"crm_resource -r {OTHER} -p port -v 3122"):
+        says(d.lab.any().run("sh", "-c", f"! {command} 2>&1"), "would be fenced")
+    return Outcome()
+
+
+def unmanaged_service(d: Remote) -> None:
+    d.lab.configure(f"primitive far ocf:noted:Dummy op monitor interval=5s\nlocation far-on far 100: {OTHER}\n")
+    d.until("the service", lambda: d.active("far") == [OTHER])
+    d.crm("-w", "resource", "unmanage", "far")
+
+
+def remove_service(d: Remote) -> None:
+    d.crm("-w", "resource", "stop", "far")
+    d.crm("configure", "delete", "far")
+
+
+def left_running(d: Remote) -> Outcome:
+    """The connection is stopped under a service that is not managed."""
+    unmanaged_service(d)
+    d.crm("-w", "resource", "stop", OTHER)
+    d.on_member()
+    says(d.crm("status"), f"far may still run on {OTHER}, whose connection is stopped")
+    expect(d.verdict() != "healthy", d.crm("status"))
+    d.crm("-w", "resource", "start", OTHER)
+    d.crm("-w", "resource", "manage", "far")
+    expect(d.active("far") == [OTHER], f"far is up on {d.active('far')}")
+    remove_service(d)
+    return Outcome(THERE_AND_BACK)
+
+
+def connection_deleted(d: Remote) -> Outcome:
+    """The connection is deleted under a service that is not managed. That moves only after a fencing."""
+    connection = d.lab.any().run("cibadmin", "--query", "--xpath", f"//primitive[@id='{OTHER}']")
+    unmanaged_service(d)
+    d.lab.any().run("cibadmin", "--delete", "--xml-text", connection)
+    d.on_member()
+    d.until("the warning", lambda: f"far may still run on {OTHER}" in d.crm("status"))
+    d.lab.fence_seconds = 5
+    says(d.lab.any().run("sh", "-c", "crm resource manage far 2>&1"), f"{OTHER} is fenced")
+    says(d.crm("status"), f"{OTHER} is not connected, and may still run managed resources")
+    d.until("the service on a member", lambda: d.host("far").name in MEMBERS)
+    d.lab.fence_seconds = 0
+    remove_service(d)
+    d.lab.any().run("cibadmin", "--create", "--scope", "resources", "--xml-text", connection)
+    return Outcome(THERE_AND_BACK, [OTHER])
+
+
+def without_fencing(d: Remote) -> Outcome:
+    """With fencing off, the services of a node that has lost its power are recovered all the same."""
+    d.crm("-w", "configure", "property", "stonith-enabled=false")
+    d.other.off()
+    d.on_member()
+    d.other.on()
+    d.until("the database on its node", lambda: d.active("vip") == [OTHER])
+    d.crm("-w", "configure", "property", "stonith-enabled=true")
+    return Outcome(THERE_AND_BACK)
+
+
 def mistakes(d: Remote) -> Outcome:
     """A wrong token, a node that has not joined and a wrong address hold up no other service, and nobody is fenced."""
     d.crm("-w", "resource", "stop", OTHER)
@@ -155,7 +215,7 @@ def mistakes(d: Remote) -> Outcome:
 
 CASES = {case.__name__.replace("_", "-"): case for case in (
     shown, secrets, crash, host_crash, host_restart, one_path, host_power_off, host_cable, cable, freeze, power_off, both_power_off,
-    members_power_off, restart, standby, kill, mistakes)}
+    members_power_off, restart, standby, kill, mistyped_address, left_running, connection_deleted, without_fencing, mistakes)}
 
 
 if __name__ == "__main__":

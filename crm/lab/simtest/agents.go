@@ -271,7 +271,13 @@ func (m *machine) run(p *process, req agents.Request) {
 		}
 		s.active, s.broken, s.where = true, false, req.Params[whereParam]
 		w.placeGuests()
-		end = func() { s.settled, s.unseen = true, false; w.ledger.ready(m, req.Resource) }
+		end = func() {
+			s.settled, s.unseen = true, false
+			w.ledger.ready(m, req.Resource)
+			if w.provided(req.Resource) { // it may be lost again before the verdict is checked next
+				w.checks.provided[req.Resource] = w.now
+			}
+		}
 		r.outlives = func() { m.completeLater(s, &s.unseen, end) }
 	case agents.OpPromote:
 		w.checks.startAccepted(p, req)
