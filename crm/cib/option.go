@@ -235,6 +235,8 @@ const (
 	VacantAttribute    = "#vacant"    // it is known to run nothing
 	AbsentAttribute    = "#absent"    // no member has reached it since it was lost or stopped
 	ResumableAttribute = "#resumable" // neither: its resources go on while it is not connected
+
+	DeletedGuestAttribute = "#deleted-guest" // beside those: it is a guest or container that no resource provides any more
 )
 
 // RunnerSilentAttribute is the transient attribute by which a node reports that its runner does not answer.

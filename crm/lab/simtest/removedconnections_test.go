@@ -110,6 +110,33 @@ func TestGuest_StopsInOrderWhenItIsDeleted(t *testing.T) {
 	}
 }
 
+// No device is asked to fence a deleted guest in which a stop fails. The stop of its virtual machine ends the service.
+func TestGuest_StopFailsWhenItIsDeleted(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m := w.machineByName("g1")
+		w.dropConstraint("vm-members")
+		m.service("guested").noStop = true
+		restore := w.without(guestLauncher, "")
+		w.movesWithin("guested", m, 15*time.Second)
+		restore()
+	})
+}
+
+// A refresh erases the history of a connection that was deleted in maintenance. Its node is still emptied in order afterwards.
+func TestRemote_RefreshAfterItIsDeleted(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		w.operator.maintainCluster(true)
+		w.run(w.now + 2*time.Second)
+		restore := w.without("r1", "")
+		w.operator.refresh()
+		w.run(w.now + 5*time.Second)
+		w.operator.maintainCluster(false)
+		w.movesWithin("far", w.machineByName("r1"), 15*time.Second)
+		w.want(len(w.power.log) == 0, "the fencings are %v", w.power.log)
+		restore()
+	})
+}
+
 func (w *world) dropConstraint(id string) {
 	w.operator.do("removal of "+id, func(s *command.State) *command.Entry { return config(s, cib.Change{Kind: cib.KindConstraint, ID: id}) }, nil)
 	w.run(w.now + 2*time.Second)

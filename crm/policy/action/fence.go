@@ -30,7 +30,7 @@ func Fence(c *model.Cluster, node *model.Node, reason string, priorityDelay bool
 		firstReason(node, reason)
 	case conn != nil && conn.RemovedLauncher:
 		conn.Failed, conn.MustStop = true, true
-	case node.Vacant:
+	case node.Vacant, node.DeletedGuest:
 	case node.Kind == model.RemoteNode:
 		if conn != nil && !conn.Managed {
 			note(c, "remote node "+node.Name+" should be fenced because "+reason+", but "+conn.ID+" is unmanaged")

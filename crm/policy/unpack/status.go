@@ -104,6 +104,7 @@ func readReach(n *model.Node, s *cib.NodeState) {
 	_, n.Vacant = cib.Value(s.Attributes, cib.VacantAttribute)
 	_, n.Absent = cib.Value(s.Attributes, cib.AbsentAttribute)
 	_, n.Resumable = cib.Value(s.Attributes, cib.ResumableAttribute)
+	_, n.DeletedGuest = cib.Value(s.Attributes, cib.DeletedGuestAttribute)
 	n.Live = n.Vacant || n.Absent || n.Resumable
 }
 

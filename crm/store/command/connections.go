@@ -16,8 +16,8 @@ func NotJoined(name string) string {
 }
 
 // showRemotes tells a decision what is known of remote nodes beyond their history (docs/policy/state.md 4). It returns the entries that
-// the list of nodes lacks: a node whose connection was deleted has to stay one while resources may run there.
-func (s *State) showRemotes(ed *cib.Editor) (left []cib.Node) {
+// the list of nodes lacks.
+func (s *State) showRemotes(ed *cib.Editor) []cib.Node {
 	configured := connections(&s.Document.Config)
 	for _, name := range slices.Sorted(maps.Keys(configured)) {
 		r := s.Remote(name)
@@ -33,48 +33,7 @@ func (s *State) showRemotes(ed *cib.Editor) (left []cib.Node) {
 		}
 		showVacant(ed, name)
 	}
-	for _, r := range s.Remotes {
-		name := r.Node.Name
-		if _, ok := configured[name]; ok || r.Vacant() {
-			continue
-		}
-		if r.Launcher != "" && !r.Node.Online { // no device can fence a guest: what it has is left alone until its launcher has stopped
-			at := ed.Node(name, name)
-			ed.SetTransient(at, cib.ResumableAttribute, "true")
-			ed.SetTransient(at, "maintenance", "true")
-		} else {
-			showReach(ed, name, r)
-		}
-		if !r.Node.Online && s.Document.Config.Node(name) == nil && len(s.ClaimedOn(name)) > 0 {
-			left = append(left, *(&cib.RemoteNode{Name: name}).Entry())
-		}
-	}
-	s.showDeletedConnections(ed, configured)
-	return left
-}
-
-// showDeletedConnections completes the history of connections that are not configured any more, which still makes their nodes.
-func (s *State) showDeletedConnections(ed *cib.Editor, configured map[string]connection) {
-	for _, st := range ed.Document().Status.Nodes {
-		for j := range st.History {
-			h := &st.History[j]
-			if !cib.IsConnectionAgent(h.Class, h.Provider, h.Type) {
-				continue
-			}
-			if _, ok := configured[h.ID]; ok {
-				continue
-			}
-			r := s.Remote(h.ID)
-			if r.Vacant() && s.Member(h.ID) == nil {
-				showVacant(ed, h.ID) // else it would be fenced as one that was never seen
-			}
-			if r != nil && r.Launcher != "" { // which has to stop after what runs in the guest
-				n := ed.Node(st.Name, st.ID)
-				at := ed.History(n, h.ID, *h)
-				ed.State(n).History[at].Container = r.Launcher
-			}
-		}
-	}
+	return s.showDeleted(ed, configured)
 }
 
 func showReach(ed *cib.Editor, name string, r *RemoteNode) {

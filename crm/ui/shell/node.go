@@ -362,7 +362,7 @@ func (s *Shell) cmdNodeShow(c *call) error {
 		}
 		for i := range n.State.Attributes {
 			for _, p := range n.State.Attributes[i].Pairs {
-				if p.Name != cib.VacantAttribute && p.Name != cib.AbsentAttribute && p.Name != cib.ResumableAttribute {
+				if !slices.Contains([]string{cib.VacantAttribute, cib.AbsentAttribute, cib.ResumableAttribute, cib.DeletedGuestAttribute}, p.Name) {
 					s.printf("\t%s=%s (until the node restarts)\n", p.Name, p.Value)
 				}
 			}
