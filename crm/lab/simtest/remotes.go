@@ -277,6 +277,8 @@ func (w *world) remoteUnrest(s *command.State) string {
 			return m.name + " is not online in the document"
 		case m.remote.process != nil && m.remote.process.paused():
 			return m.name + " is paused"
+		case m.remote.host != nil && m.remote.host.service(m.remote.launcher).broken:
+			return "the monitor of " + m.remote.launcher + " has yet to find that it is broken"
 		case len(s.Remote(m.name).Unreached) > 0:
 			return fmt.Sprintf("%v have not reached %s again", s.Remote(m.name).Unreached, m.name)
 		case m.clones("cd") != want:

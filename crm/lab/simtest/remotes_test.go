@@ -429,3 +429,13 @@ func TestGuest_IsConnectedBeforeAMigrationToIt(t *testing.T) {
 		w.want(len(j.of("start", guestLauncher, "")) == 1 && len(j.of("migrate_from", "vm", "g1")) == 1, "the guest was restarted, or vm has not migrated")
 	})
 }
+
+// A live migration to a remote node has both of its steps, also while a failed start of the connection is cleaned up on another member.
+// The seed has a node come back from its fencing at that moment.
+func TestRemote_MigrationWhileItsConnectionIsRecovered(t *testing.T) {
+	cfg := usual(3192)
+	cfg.Remotes, cfg.Keep = true, []int{12, 14, 15, 16, 17, 18}
+	cfg.Only = []string{"remote deleted", "remote cut", "relay cut", "isolate", "partition", "remote leave", "leave", "connection moves", "remote service fails",
+		"start fails", "remote runner dies", "runner dies", "crash leader", "ban", "standby", "definition changes", "cleanup", "slow agents"}
+	fail(t, simulate(t, cfg), cfg)
+}

@@ -27,7 +27,13 @@ func (w *world) notices() string {
 
 // noticesWithin runs until the notices have a text, and returns all that they have said until then.
 func (w *world) noticesWithin(limit time.Duration, want string) (said string) {
-	for end := w.now + limit; w.now < end; w.run(w.now + 100*time.Millisecond) {
+	var seen uint64
+	for end, due := w.now+limit, w.now; w.now < end; w.run(w.now + time.Millisecond) {
+		m := w.leader()
+		if m == nil || m.proc.index == seen && w.now < due { // some notices last only from one entry to the next
+			continue
+		}
+		seen, due = m.proc.index, w.now+100*time.Millisecond
 		now := w.notices()
 		if said += now; strings.Contains(now, want) {
 			return said

@@ -25,10 +25,10 @@ func (s *scheduler) behindConnections() {
 		if s.staysConnected(a.Node) {
 			continue
 		}
-		if a.Task == migrateFrom && a.Node.Vacant { // the source must not send the resource off before the target can take it
-			for _, to := range r.Others {
-				if to.Task == migrateTo {
-					s.afterStartOf(conn, to, 0)
+		if a.Task == migrateFrom && a.Node.Live { // the source must not send the resource off before the target can take it
+			for _, step := range r.Others {
+				if step.Task == migrateTo || step == a {
+					s.afterStartOf(conn, step, 0)
 				}
 			}
 			continue
