@@ -149,9 +149,14 @@ func findUnsupported(doc *cib.Document) (found []unsupported) {
 				"a member and a remote node or guest cannot have the same name")})
 		}
 	}
+	ownContainer := func(k *cib.Constraint) bool { // a location may say in which of its containers a bundle is promoted
+		return slices.ContainsFunc(nodes, func(n cib.RemoteNode) bool {
+			return n.Container && n.Name == k.Node && n.Name[:strings.LastIndexByte(n.Name, '-')] == k.Resource
+		})
+	}
 	for i := range doc.Config.Constraints {
 		k := &doc.Config.Constraints[i]
-		if k.Kind == cib.Location && remote[k.Node] && !strings.HasPrefix(k.Score, "-") && hasPrimitive(doc, k.Resource) {
+		if k.Kind == cib.Location && remote[k.Node] && !strings.HasPrefix(k.Score, "-") && hasPrimitive(doc, k.Resource) && !ownContainer(k) {
 			found = append(found, unsupported{"bundle " + k.Resource + " " + k.Node, problem(cib.Error, k.Pos, "constraint "+k.ID,
 				"place it on members, or leave the primitive out and let the image start the service",
 				"a bundle with a primitive cannot run on a remote node or guest, such as %s", k.Node)})

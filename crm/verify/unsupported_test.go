@@ -52,6 +52,7 @@ func TestCheckChanges(t *testing.T) {
 		{"use of a template", template("remote"), template("remote") + user, "primitive u", false},
 		{"change of a template", template("Dummy") + user, template("remote") + user, "primitive u", false},
 		{"bundle on a remote node", remote + bundle(dummy), remote + bundle(dummy) + placed, "cannot run on a remote node", false},
+		{"promotion in its own container", bundle(dummy), bundle(dummy) + strings.Replace(placed, `node="r"`, `node="b-0" role="Promoted"`, 1), "", false},
 		{"name of a bundle's node", bundle(dummy), bundle(dummy) + named("b-0"), "b-0 is taken", false},
 		{"name of a container", named("b-podman-0"), bundle(dummy) + named("b-podman-0"), "b-podman-0 is taken", false},
 		{"name of no replica", bundle(dummy), bundle(dummy) + named("b-1"), "", false},
