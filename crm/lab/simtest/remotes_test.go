@@ -439,3 +439,35 @@ func TestRemote_MigrationWhileItsConnectionIsRecovered(t *testing.T) {
 		"start fails", "remote runner dies", "runner dies", "crash leader", "ban", "standby", "definition changes", "cleanup", "slow agents"}
 	fail(t, simulate(t, cfg), cfg)
 }
+
+// The target of a live migration is fenced and has booted again before the source sends the resource, which therefore arrives.
+func TestMigration_ArrivesAfterAFencing(t *testing.T) {
+	for _, target := range []string{"r2", "n3"} {
+		withRemotes(t, func(w *world) {
+			m := w.machineByName(target)
+			if m == nil {
+				return // the cluster has two members
+			}
+			w.prefer("vm", "n1")
+			w.run(w.now + 10*time.Second)
+			j := w.watch(nil)
+			w.migrates = 15 * time.Second
+			w.prefer("vm", target)
+			w.reach(10*time.Second, "the migration has begun", func() bool { return len(j.of("migrate_to", "vm", "")) > 0 })
+			w.migrates, m.noProcess = 0, true
+			m.powerOff("it loses power")
+			w.reach(10*time.Second, "it is fenced", func() bool { return len(w.power.log) > 0 })
+			m.powerOn()
+			w.movesWithin("vm", m, 35*time.Second)
+			m.noProcess = false
+			m.start()
+		})
+	}
+}
+
+// The daemon of a remote node starts anew while a promotion goes on there. No instance is told that it has ended before it has.
+func TestRemote_NewDaemonDuringAPromotion(t *testing.T) {
+	cfg := usual(5223)
+	cfg.Remotes, cfg.Keep = true, []int{0, 1}
+	fail(t, simulate(t, cfg), cfg)
+}

@@ -56,7 +56,7 @@ func (c *checker) verdict() {
 		p.wait(id, func(r node.Reply) {
 			down := c.longDown()
 			configured := command.ConfiguredIn(&p.n.State().Document.Config) // scripts remove resources
-			if r.Err != nil || down == "" || !configured(down) && !configured(renamedSolo) {
+			if r.Err != nil || down == "" || !configured(down) && (down != "solo" || !configured(renamedSolo)) {
 				return
 			}
 			if w.now < c.ledAt+silentDelay && slices.ContainsFunc(w.machines, func(m *machine) bool { return m.mute || m.refused }) {

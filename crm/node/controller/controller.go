@@ -221,7 +221,7 @@ func (l *Leader) Applied(s *command.State, outcomes []command.Outcome) {
 			continue
 		}
 		for i := range o.Finished {
-			l.settle(&o.Finished[i]) // dropped without a result
+			l.dropped(&o.Finished[i])
 		}
 		switch {
 		case o.Kind == command.KindDispatch:
@@ -300,6 +300,20 @@ func (l *Leader) settle(p *command.Finished) (counted bool) {
 		}
 	}
 	return counted
+}
+
+// dropped ends an action that will have no result. On a remote node whose daemon has started anew it may go on, so its transition must
+// not notify of its end: sendDue does that, after a probe.
+func (l *Leader) dropped(p *command.Finished) {
+	if l.state.Remote(p.Node) == nil || !changes(p.Task, p.IntervalMS) || !notified(&p.Pending) {
+		l.settle(p)
+		return
+	}
+	delete(l.inFlight, p.ID)
+	for _, t := range l.tails {
+		delete(t.inFlight, p.ID)
+	}
+	l.dirty = true
 }
 
 // DropProposal tells that a proposal could not be made (no leader, queue full) or has timed out. It may be applied all the same.

@@ -111,8 +111,16 @@ func (n *State) claimResult(p *Pending, r *Result, out *Outcome) {
 // claimStarted takes the result of a start, a promotion or a live migration, which has left its claim on target.
 func (n *State) claimStarted(p *Pending, r *Result, target string, out *Outcome) {
 	old := n.Claim(p.Resource, target)
-	if n.Node(target) == nil || p.Task == "migrate_to" && (!old.Holds() || old.Source != p.Node) {
-		return // the target was fenced or removed meanwhile
+	if n.Node(target) == nil {
+		return // it was removed meanwhile
+	}
+	if p.Task == "migrate_to" && (!old.Holds() || old.Source != p.Node) { // the target was fenced meanwhile
+		if r.Status == StatusDone && r.RC == rcOK && !old.Holds() && !n.isOff(target) { // and the resource may have arrived after its boot
+			c := n.claimFor(p, target)
+			c.State = ClaimActive
+			n.setClaim(c, out)
+		}
+		return
 	}
 	c := n.claimFor(p, target)
 	c.State = ClaimActive

@@ -19,10 +19,16 @@ func NotJoined(name string) string {
 // the list of nodes lacks.
 func (s *State) showRemotes(ed *cib.Editor) []cib.Node {
 	configured := connections(&s.Document.Config)
+	claimed := map[string]bool{}
+	for i := 0; i < len(s.Claims) && len(configured) > 0; i++ {
+		if c := s.Claims[i]; c.Holds() {
+			claimed[c.Node] = true
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(configured)) {
 		r := s.Remote(name)
 		showReach(ed, name, r)
-		if !r.Vacant() {
+		if !r.Vacant() || claimed[name] { // a live migration may have arrived after its fencing
 			continue
 		}
 		switch {

@@ -252,12 +252,18 @@ func (n *State) settleRemotes(before *State, timeMS int64, out *Outcome) {
 	for again := true; again; { // a guest may run on another one
 		again = false
 		for i := range n.Remotes {
-			if r := n.Remotes[i]; r.Launcher != "" && !r.Vacant() && n.runsNowhere(r.Launcher) {
+			if r := n.Remotes[i]; n.isOff(r.Node.Name) && (!r.Vacant() || len(n.ClaimedOn(r.Node.Name)) > 0) {
 				n.down(r.Node.Name, timeMS, out)
 				again = true
 			}
 		}
 	}
+}
+
+// isOff reports whether a node is a guest or container whose launcher runs nowhere.
+func (s *State) isOff(node string) bool {
+	r := s.Remote(node)
+	return r != nil && r.Launcher != "" && s.runsNowhere(r.Launcher)
 }
 
 // runsNowhere reports whether there is evidence that a resource is stopped on every node. That is how a guest is known to be off.
