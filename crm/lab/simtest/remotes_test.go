@@ -442,11 +442,11 @@ func TestRemote_MigrationWhileItsConnectionIsRecovered(t *testing.T) {
 
 // The target of a live migration is fenced and has booted again before the source sends the resource, which therefore arrives.
 func TestMigration_ArrivesAfterAFencing(t *testing.T) {
-	for _, target := range []string{"r2", "n3"} {
+	for _, target := range []string{"r2", "n2"} {
 		withRemotes(t, func(w *world) {
 			m := w.machineByName(target)
-			if m == nil {
-				return // the cluster has two members
+			if len(w.machines) == 2 && m.remote == nil {
+				return // the survivor of two would have to fence first
 			}
 			w.prefer("vm", "n1")
 			w.run(w.now + 10*time.Second)
