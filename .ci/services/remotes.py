@@ -5,7 +5,7 @@ import time
 
 import database
 import scenario
-from database import MEMBERS, ONCE, OTHER, Database, crash, host_crash, kill
+from database import MEMBERS, ONCE, OTHER, Database, crash, host_crash, kill, kill_daemon
 from machines import NODES
 from scenario import Outcome, expect, says
 
@@ -83,13 +83,19 @@ def host_cable(d: Remote) -> Outcome:
     return Outcome(fenced=[m.name])
 
 
-def one_path(d: Remote) -> Outcome:
+def one_path(d: Remote, new_process: bool = False) -> Outcome:
     """Only the member that holds the connection does not reach the node."""
     m = d.relay()
     d.other.run("ip", "route", "add", "blackhole", NODES[m.name])
+    if new_process:
+        kill_daemon(m)
     d.until("another connection", lambda: d.relay() != m and d.other.run("crm_node", "-q").strip() == "1")
     d.other.run("ip", "route", "del", "blackhole", NODES[m.name])
     return Outcome()
+
+
+def one_path_crash(d: Remote) -> Outcome:
+    return one_path(d, new_process=True)
 
 
 def cable(d: Remote) -> Outcome:
@@ -214,8 +220,9 @@ def mistakes(d: Remote) -> Outcome:
 
 
 CASES = {case.__name__.replace("_", "-"): case for case in (
-    shown, secrets, crash, host_crash, host_restart, one_path, host_power_off, host_cable, cable, freeze, power_off, both_power_off,
-    members_power_off, restart, standby, kill, mistyped_address, left_running, connection_deleted, without_fencing, mistakes)}
+    shown, secrets, crash, host_crash, host_restart, one_path, one_path_crash, host_power_off, host_cable, cable, freeze, power_off,
+    both_power_off, members_power_off, restart, standby, kill, mistyped_address, left_running, connection_deleted, without_fencing,
+    mistakes)}
 
 
 if __name__ == "__main__":

@@ -86,6 +86,12 @@ var connectionFaults = map[string]func(w *world, m *machine){
 		relay.kill(true)
 		relay.restart(100 * time.Millisecond)
 	},
+	"the new daemon of its member does not reach it": func(w *world, m *machine) {
+		relay := w.relayOf(m)
+		relay.kill(true)
+		w.cutRemote(m, 20*time.Second, relay)
+		relay.restart(100 * time.Millisecond)
+	},
 	"its own daemon is killed": func(_ *world, m *machine) { m.killRemote(); m.restart(100 * time.Millisecond) },
 	"all is refreshed": func(w *world, _ *machine) {
 		w.operator.once("refresh", &command.Entry{Kind: command.KindForget, Forget: &command.Forget{}})

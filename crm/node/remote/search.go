@@ -246,8 +246,8 @@ func (r *Relay) judgeSilence(c *connection, known *command.RemoteNode) (report c
 		limit = max(limit, timing.GuestSilence)
 	}
 	from := max(c.heard.Add(limit-w.Dead/2), w.Returning)
-	if c.opening != nil {
-		from = max(from, w.Booting)
+	if c.opening != nil { // the other members must have answered before the operation times out
+		from = max(from, min(w.Booting, c.timeout.Add(-4*w.window())))
 	}
 	if !w.Quorate || !r.wake(from) {
 		return report
@@ -261,6 +261,7 @@ func (r *Relay) judgeSilence(c *connection, known *command.RemoteNode) (report c
 		if r.wake(s.reachedAt.Add(w.window())) {
 			return r.failure(c, s.reachedBy)
 		}
+	case c.opening != nil && !r.wake(w.Booting): // it may still come
 	case r.wake(s.began.Add(w.window())) && (len(s.open) == 0 || r.wake(s.began.Add(3*w.window()))):
 		return r.failure(c, nil)
 	}
