@@ -80,7 +80,9 @@ class Database(scenario.Scenario):
 
     def relay(self) -> Machine:
         """The member that holds the connection."""
-        return self.lab.nodes[self.crm("resource", "status", OTHER).split()[-1]]
+        words = self.crm("resource", "status", OTHER).split()
+        expect(words, "no member holds the connection")
+        return self.lab.nodes[words[-1]]
 
     def rest(self) -> None:
         self.until("all machines", lambda: all(m.outer for m in (*self.members, self.other)))
