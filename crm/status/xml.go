@@ -573,12 +573,9 @@ func (x *xmlWriter) bundle(r *model.Resource) {
 }
 
 func (x *xmlWriter) primitive(r *model.Resource) {
-	role := r.Role
-	switch {
-	case role == model.RoleUnknown:
+	role := Role(r)
+	if role == model.RoleUnknown {
 		role = model.RoleStopped
-	case role == model.RoleStarted && r.InPromotable():
-		role = model.RoleUnpromoted
 	}
 	var a attributes
 	a.add("id", shownName(r))

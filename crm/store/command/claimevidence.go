@@ -115,12 +115,10 @@ func (n *State) claimStarted(p *Pending, r *Result, target string, out *Outcome)
 		return // it was removed meanwhile
 	}
 	if p.Task == "migrate_to" && (!old.Holds() || old.Source != p.Node) { // the target was fenced meanwhile
-		if r.Status == StatusDone && r.RC == rcOK && !old.Holds() && !n.isOff(target) { // and the resource may have arrived after its boot
-			c := n.claimFor(p, target)
-			c.State = ClaimActive
-			n.setClaim(c, out)
+		mayHaveArrived := r.Status == StatusDone && r.RC == rcOK && !n.isOff(n.Remote(target)) // after its boot
+		if old.Holds() || !mayHaveArrived {
+			return
 		}
-		return
 	}
 	c := n.claimFor(p, target)
 	c.State = ClaimActive

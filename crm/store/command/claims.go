@@ -103,6 +103,22 @@ func (s *State) ClaimedOn(node string) (resources []string) {
 	return resources
 }
 
+// claimedNodes returns the test whether ClaimedOn has anything for a node, for who asks of many nodes or of none.
+func (s *State) claimedNodes() func(node string) bool {
+	var claimed map[string]bool // made at the first question
+	return func(node string) bool {
+		if claimed == nil {
+			claimed = map[string]bool{}
+			for _, c := range s.Claims {
+				if c.Holds() {
+					claimed[c.Node] = true
+				}
+			}
+		}
+		return claimed[node]
+	}
+}
+
 // ownClaims copies the list of claims before the first change by an entry, so that the state before keeps its own.
 func (n *State) ownClaims(out *Outcome) {
 	if !out.claimsCopied {

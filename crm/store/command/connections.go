@@ -18,17 +18,11 @@ func NotJoined(name string) string {
 // showRemotes tells a decision what is known of remote nodes beyond their history (docs/policy/state.md 4). It returns the entries that
 // the list of nodes lacks.
 func (s *State) showRemotes(ed *cib.Editor) []cib.Node {
-	configured := connections(&s.Document.Config)
-	claimed := map[string]bool{}
-	for i := 0; i < len(s.Claims) && len(configured) > 0; i++ {
-		if c := s.Claims[i]; c.Holds() {
-			claimed[c.Node] = true
-		}
-	}
+	configured, claimed := connections(&s.Document.Config), s.claimedNodes()
 	for _, name := range slices.Sorted(maps.Keys(configured)) {
 		r := s.Remote(name)
 		showReach(ed, name, r)
-		if !r.Vacant() || claimed[name] { // a live migration may have arrived after its fencing
+		if !r.Vacant() || claimed(name) { // a live migration may have arrived after its fencing
 			continue
 		}
 		switch {

@@ -251,8 +251,9 @@ func (n *State) settleRemotes(before *State, timeMS int64, out *Outcome) {
 	}
 	for again := true; again; { // a guest may run on another one
 		again = false
+		claimed := n.claimedNodes()
 		for i := range n.Remotes {
-			if r := n.Remotes[i]; n.isOff(r.Node.Name) && (!r.Vacant() || len(n.ClaimedOn(r.Node.Name)) > 0) {
+			if r := n.Remotes[i]; n.isOff(r) && (!r.Vacant() || claimed(r.Node.Name)) {
 				n.down(r.Node.Name, timeMS, out)
 				again = true
 			}
@@ -260,9 +261,8 @@ func (n *State) settleRemotes(before *State, timeMS int64, out *Outcome) {
 	}
 }
 
-// isOff reports whether a node is a guest or container whose launcher runs nowhere.
-func (s *State) isOff(node string) bool {
-	r := s.Remote(node)
+// isOff reports whether r, which may be nil, is a guest or container whose launcher runs nowhere.
+func (s *State) isOff(r *RemoteNode) bool {
 	return r != nil && r.Launcher != "" && s.runsNowhere(r.Launcher)
 }
 
