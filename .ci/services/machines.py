@@ -4,6 +4,8 @@ import contextlib, os, shutil, socket, subprocess, sys, threading, time
 HERE = os.path.dirname(os.path.abspath(__file__))
 NODES = {"n1": "10.77.0.1", "n2": "10.77.0.2", "n3": "10.77.0.3"}
 CLIENT = "10.77.0.100"
+# Without an address of its own, the bridge takes that of a port, and changes it when that machine is switched off.
+BRIDGE = "02:77:00:00:01:00"
 
 
 def run(*argv, check=True, timeout=120, **more):
@@ -163,7 +165,7 @@ class Lab:
         self.image = open(loop, "rb")  # it is there until this process ends, however it ends
         run("losetup", "-d", loop)
         os.symlink(loop, f"{folder}/shared-disk")
-        run("ip", "-batch", "-", input=f"link set lo up\nlink add br0 type bridge\nlink set br0 up\naddr add {CLIENT}/24 dev br0\n")
+        run("ip", "-batch", "-", input=f"link set lo up\nlink add br0 address {BRIDGE} type bridge\nlink set br0 up\naddr add {CLIENT}/24 dev br0\n")
         self.nodes = {n: Machine(self, n) for n in list(NODES)[:size]}
         for n in self.nodes:
             self.install(n, binaries)
