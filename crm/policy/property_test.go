@@ -66,7 +66,10 @@ func newSite(t *rapid.T) *site {
 				s.history[home] = append(s.history[home], fmt.Sprintf(`<lrm_resource id="%s" class="ocf" provider="heartbeat" type="Dummy"><lrm_rsc_op id="%[1]s_last_0" operation_key="%[1]s_start_0" operation="start" transition-key="1:1:0:u" transition-magic="0:0;1:1:0:u" call-id="%d" rc-code="0" op-status="0" interval="0" last-rc-change="1700000000"/></lrm_resource>`, id, number))
 			}
 		}
-		return fmt.Sprintf(`<primitive id="%s" class="ocf" provider="heartbeat" type="Dummy"><operations><op id="%[1]s-m" name="monitor" interval="10s"/></operations></primitive>`, id)
+		// People set on a primitive what belongs to its clone.
+		misplaced := rapid.SampledFrom([]string{"description", "globally-unique", "notify", "promotable", "interleave", "ordered"}).Draw(t, "misplaced")
+		return fmt.Sprintf(`<primitive id="%s" class="ocf" provider="heartbeat" type="Dummy"><meta_attributes id="%[1]s-a"><nvpair id="%[1]s-v" name="%s" value="%t"/></meta_attributes><operations><op id="%[1]s-m" name="monitor" interval="10s"/></operations></primitive>`,
+			id, misplaced, rapid.Bool().Draw(t, "value"))
 	}
 	for range rapid.IntRange(1, 5).Draw(t, "resources") {
 		id := fmt.Sprintf("r%02d", number+1)

@@ -279,7 +279,9 @@ func (u *unpacker) flags(r *model.Resource) {
 	default:
 		u.warnf("resource %q: multiple-active %q is unknown; using stop_start", r.ID, v)
 	}
-	r.Unique = r.Parent == nil || values.True(m["globally-unique"]) || !inClone(r)
+	// The clone decides. An instance that went by a value of its own would not be found again in the history.
+	clone := r.InClone()
+	r.Unique = clone == nil || clone.Clone.Unique
 	u.requires(r)
 
 	if r.Connection && !guestConnection {
@@ -294,16 +296,6 @@ func (u *unpacker) flags(r *model.Resource) {
 	if r.Kind == cib.Primitive || r.Kind == cib.Group {
 		u.applyTargetRole(r)
 	}
-}
-
-// inClone reports whether some ancestor is a clone.
-func inClone(r *model.Resource) bool {
-	for p := r.Parent; p != nil; p = p.Parent {
-		if p.Kind == cib.Clone {
-			return true
-		}
-	}
-	return false
 }
 
 // applyTargetRole sets the next role that target-role asks for (docs/policy/inputs.md 6.2.1).
