@@ -466,7 +466,11 @@ func (k *checker) sets(where string, list []AttributeSet, option func(string) *O
 				}
 			}
 			if err := o.Check(p.Value); err != nil && !strings.EqualFold(p.Value, "#default") {
-				k.value(p.Name, pos, where, "until then the default counts", "%v", err)
+				hint := "until then the default counts"
+				if o.Name == "is-managed" {
+					hint = "until then it counts as false"
+				}
+				k.value(p.Name, pos, where, hint, "%v", err)
 			}
 		}
 	}

@@ -61,8 +61,7 @@ func PlaceResource(c *Configuration, p Placement) string {
 	if p.End == "" {
 		k.Node, k.Score = p.Node, score
 	} else {
-		taken := make(map[string]bool)
-		EachID(c, func(id, _ string, _ Pos) { taken[id] = true })
+		taken := takenIDs(c)
 		id := func(part string) string {
 			if p.Ban {
 				return freeID(taken, k.ID+"-"+strings.TrimSuffix(part, "-end"))

@@ -13,8 +13,8 @@ type Names func(name string) string
 // Same reports whether two names mean the same value.
 func (n Names) Same(a, b string) bool { return a == b || n != nil && n(a) == n(b) }
 
-// SetValue sets a name in the first of the sets that has it and no rule, else in the first without a rule, else in a
-// new set with the id setID, or the first free id after it. c is the configuration that holds the sets.
+// SetValue sets a name in the first of the sets that has it and no rule, else in the one that SetFor chooses.
+// c is the configuration that holds the sets.
 func SetValue(c *Configuration, list *[]AttributeSet, setID, name, value string) {
 	SetOption(c, list, nil, setID, name, value)
 }
@@ -25,15 +25,57 @@ func SetOption(c *Configuration, list *[]AttributeSet, names Names, setID, name,
 	if Overwrite(*list, names, name, value) {
 		return
 	}
-	taken := make(map[string]bool)
-	EachID(c, func(id, _ string, _ Pos) { taken[id] = true })
-	at := slices.IndexFunc(*list, func(s AttributeSet) bool { return len(s.Rules) == 0 && s.IDRef == "" })
-	if at < 0 {
-		*list = append(*list, AttributeSet{ID: freeID(taken, PartOfID(setID))})
-		at = len(*list) - 1
-	}
-	set := &(*list)[at]
+	set, taken := SetFor(c, list, names, setID, name), takenIDs(c)
 	set.Pairs = append(set.Pairs, NVPair{ID: freeID(taken, set.ID+"-"+PartOfID(name)), Name: name, Value: value})
+}
+
+// SetFor returns the set in which a new value of that name takes effect: the first without a rule, else a new one with the id
+// setID or the first free id after it. If the list has such a value by an id-ref, it gets a new set, since of equal scores the last counts.
+func SetFor(c *Configuration, list *[]AttributeSet, names Names, setID, name string) *AttributeSet {
+	score, borrows := borrowed(c, *list, names, name)
+	at := slices.IndexFunc(*list, func(s AttributeSet) bool { return len(s.Rules) == 0 && s.IDRef == "" })
+	if at >= 0 && !borrows {
+		return &(*list)[at]
+	}
+	*list = append(*list, AttributeSet{ID: freeID(takenIDs(c), PartOfID(setID)), Score: score})
+	return &(*list)[len(*list)-1]
+}
+
+// borrowed reports whether the list has a value of that name by the id-ref of a set or of a pair, and with which score.
+func borrowed(c *Configuration, list []AttributeSet, names Names, name string) (score string, found bool) {
+	lent := map[string]string{} // the scores of the sets and pairs that have such a value, by their ids
+	lend := func(lists ...[]AttributeSet) {
+		for _, set := range slices.Concat(lists...) {
+			for _, p := range set.Pairs {
+				if names.Same(p.Name, name) {
+					lent[set.ID], lent[p.ID] = set.Score, set.Score
+				}
+			}
+		}
+	}
+	refers := func(s AttributeSet) bool {
+		return s.IDRef != "" || slices.ContainsFunc(s.Pairs, func(p NVPair) bool { return p.IDRef != "" })
+	}
+	if !slices.ContainsFunc(list, refers) {
+		return "", false
+	}
+	lend(c.Properties, c.ResourceDefaults, c.OpDefaults)
+	for i := range c.Nodes {
+		lend(c.Nodes[i].Attributes, c.Nodes[i].Utilization)
+	}
+	EachResource(c, func(r, _ *Resource) { lend(r.Params, r.Meta, r.Utilization) })
+	delete(lent, "")
+	for _, set := range list {
+		if score, found = lent[set.IDRef]; found {
+			return score, true
+		}
+		for _, p := range set.Pairs {
+			if _, same := lent[p.IDRef]; p.IDRef != "" && (same && p.Name == "" || names.Same(p.Name, name)) {
+				return set.Score, true
+			}
+		}
+	}
+	return "", false
 }
 
 // Overwrite changes a value that is there, under any of its names, in all sets without a rule; found says that there was
@@ -83,6 +125,12 @@ func PartOfID(name string) string {
 		}
 		return '.'
 	}, name)
+}
+
+func takenIDs(c *Configuration) map[string]bool {
+	taken := make(map[string]bool)
+	EachID(c, func(id, _ string, _ Pos) { taken[id] = true })
+	return taken
 }
 
 // freeID returns base, or base with the first number that makes it free.

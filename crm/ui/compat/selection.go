@@ -86,26 +86,23 @@ func (s *selection) store(c *cib.Configuration, sets *[]cib.AttributeSet, setID,
 	if err != nil {
 		return stored{}, err
 	}
-	at := slices.IndexFunc(*sets, func(set cib.AttributeSet) bool {
-		return set.ID == s.set || s.set == "" && len(set.Rules) == 0 && set.IDRef == ""
-	})
-	// The ids that are free come from a set that holds nothing else.
-	var fresh []cib.AttributeSet
-	if at >= 0 || s.set != "" {
-		fresh = []cib.AttributeSet{{ID: s.set}}
-		if at >= 0 {
-			fresh[0].ID = (*sets)[at].ID
-		}
+	var set *cib.AttributeSet
+	switch at := slices.IndexFunc(*sets, func(set cib.AttributeSet) bool { return set.ID == s.set }); {
+	case s.set == "":
+		set = cib.SetFor(c, sets, s.names, setID, s.name)
+	case at >= 0:
+		set = &(*sets)[at]
+	default:
+		*sets = append(*sets, cib.AttributeSet{ID: s.set})
+		set = &(*sets)[len(*sets)-1]
 	}
+	// The id that is free comes from a set that holds nothing else.
+	fresh := []cib.AttributeSet{{ID: set.ID}}
 	cib.SetValue(c, &fresh, setID, s.name, value)
-	pair := &fresh[0].Pairs[0]
+	pair := fresh[0].Pairs[0]
 	pair.ID = cmp.Or(s.id, pair.ID)
-	if at >= 0 {
-		(*sets)[at].Pairs = append((*sets)[at].Pairs, *pair)
-	} else {
-		*sets = append(*sets, fresh[0])
-	}
-	return stored{pair.ID, fresh[0].ID, s.name}, nil
+	set.Pairs = append(set.Pairs, pair)
+	return stored{pair.ID, set.ID, s.name}, nil
 }
 
 // ambiguousError says that a name is there several times.
