@@ -170,16 +170,16 @@ func (p *printer) failCounts() {
 			if r == nil || !p.o.Only.history(r) {
 				continue
 			}
+			if !began {
+				p.section("Migration Summary")
+				began = true
+			}
 			if line, failed := p.failCount(r, n, shownName(r)); failed {
 				lines = append(lines, line)
 			}
 		}
 		if len(lines) == 0 {
 			return
-		}
-		if !began {
-			p.section("Migration Summary")
-			began = true
 		}
 		p.item(1, "Node: "+p.nodeName(n)+":")
 		for _, line := range lines {

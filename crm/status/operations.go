@@ -19,7 +19,6 @@ func shownOperations(h *cib.ResourceHistory) []*cib.HistoryOp {
 		switch {
 		case e.Operation == "notify" && e.Interval == 0:
 		case e.Operation == "monitor" && e.Interval == 0 && e.RC == 7:
-		case strings.HasSuffix(e.ID, "_last_failure_0"): // its operation is there itself
 		default:
 			list = append(list, e)
 		}
@@ -50,12 +49,15 @@ func (p *printer) operations() {
 			h := &s.History[i]
 			list := shownOperations(h)
 			r := byHistory(p.c, h.ID)
-			if len(list) == 0 || r == nil || !p.o.Only.history(r) {
+			if r == nil || !p.o.Only.history(r) {
 				continue
 			}
 			if !began {
 				p.section("Operations")
 				began = true
+			}
+			if len(list) == 0 {
+				continue
 			}
 			if title != "" {
 				p.item(1, title)

@@ -140,7 +140,7 @@ func (p *printer) bans() {
 		}
 		role := ""
 		if b.PromotedOnly {
-			role = "as Promoted "
+			role = "in Promoted role "
 		}
 		p.item(1, fmt.Sprintf("%s\tprevents %s from running %son %s", b.Constraint, b.Resource, role, p.nodeName(b.Node)))
 	}

@@ -108,6 +108,13 @@ func Line(c *model.Cluster, r *model.Resource, place, oldWords bool) string {
 	return p.primitive(r, shownName(r), node)
 }
 
+// Parts describes what is active of a group, a clone or a bundle as the list of resources does, without headers and bullets.
+func Parts(c *model.Cluster, r *model.Resource, oldWords bool) string {
+	p := &printer{c: c, o: Options{Pending: true, ActiveOnly: true, OldWords: oldWords}, bare: true}
+	p.resource(0, r)
+	return p.b.String()
+}
+
 // ResourceXML returns a resource as the list of resources has it, indented by depth levels of two spaces.
 func ResourceXML(c *model.Cluster, r *model.Resource, depth int) string {
 	x := &xmlWriter{XMLWriter: NewXML(depth), c: c, o: Options{Pending: true}}
@@ -122,11 +129,22 @@ type printer struct {
 	b     strings.Builder
 	began bool // a section was written
 	plain bool // primitives without the node where they are
+	bare  bool // items without their headers, and not indented
+}
+
+// header writes the item that a group, a clone or a bundle begins with.
+func (p *printer) header(depth int, text string) {
+	if !p.bare {
+		p.item(depth, text+":")
+	}
 }
 
 // item writes one list item depth levels below the section headers.
 func (p *printer) item(depth int, text string) {
 	depth += p.o.Depth
+	if p.bare {
+		depth = 0
+	}
 	p.b.WriteString(strings.Repeat("  ", depth))
 	if depth > 0 {
 		p.b.WriteString("* ")
@@ -301,7 +319,7 @@ func (p *printer) counts(depth int, list []*model.Resource, only *model.Node) {
 				line(agent, count, name)
 			}
 		}
-		if !shown && !p.o.ActiveOnly {
+		if !shown && (!p.o.ActiveOnly || list[0].Parent != nil && only == nil) {
 			line(agent, 0, "")
 		}
 	}
@@ -542,7 +560,7 @@ func (p *printer) primitive(r *model.Resource, name string, node *model.Node) st
 	}
 	if r.Role <= model.RoleStopped {
 		if text := maskedFailure(p.c, r, node); text != "" {
-			b.WriteString(" (" + text + ") ")
+			b.WriteString(" (" + p.o.resultWords(text) + ") ")
 		}
 	}
 	if flags := p.flags(r, node); len(flags) > 0 {
@@ -654,6 +672,8 @@ func (p *printer) group(depth int, r *model.Resource, name string) {
 			}
 		}
 		switch inactive := len(r.Children) - len(shown); {
+		case len(shown) == 0:
+			return
 		case inactive == 1:
 			list = append(list, "1 member inactive")
 		case inactive > 1:
@@ -663,7 +683,7 @@ func (p *printer) group(depth int, r *model.Resource, name string) {
 	if isDisabled(r) {
 		list = append(list, "disabled")
 	}
-	p.item(depth, "Resource Group: "+name+p.attrs(list, r)+":")
+	p.header(depth, "Resource Group: "+name+p.attrs(list, r))
 	if p.o.Brief {
 		p.counts(depth+1, r.Children, nil)
 		return
@@ -721,7 +741,7 @@ func (p *printer) individually(cl, x *model.Resource) bool {
 		return !x.Removed || active(x, false) || cl.Clone.Max == 0 // then there is one that stands for all
 	}
 	if p.o.Detail {
-		return !p.o.ActiveOnly || active(x, false)
+		return true
 	}
 	if p.o.Pending && x.PendingTask != "" {
 		return true
@@ -756,7 +776,7 @@ func (p *printer) clone(depth int, r *model.Resource) {
 	if isDisabled(r) {
 		list = append(list, "disabled")
 	}
-	p.item(depth, "Clone Set: "+r.ID+" ["+cl.ChildID+"]"+p.attrs(list, r)+":")
+	p.header(depth, "Clone Set: "+r.ID+" ["+cl.ChildID+"]"+p.attrs(list, r))
 
 	var promoted, started []string
 	for _, x := range r.Children {
@@ -811,7 +831,7 @@ func (p *printer) stopped(depth int, r *model.Resource) {
 		}
 		title := "Stopped"
 		if text := maskedBelow(r, n); text != "" {
-			title = "Stopped (" + text + ")"
+			title = "Stopped (" + p.o.resultWords(text) + ")"
 		} else if wantedRole(r) == model.RoleStopped {
 			title = "Stopped (disabled)"
 		}
@@ -871,7 +891,7 @@ func (p *printer) bundle(depth int, r *model.Resource) {
 	if b.Unique {
 		title += " (unique)"
 	}
-	p.item(depth, title+p.attrs(nil, r)+":")
+	p.header(depth, title+p.attrs(nil, r))
 	for _, rep := range b.Replicas {
 		parts := p.o.Only.parts(rep)
 		if len(parts) == 0 {
@@ -934,7 +954,15 @@ func (o *Options) exitText(rc int) string {
 		return text
 	}
 	older := map[int]string{1: "error", 3: "unimplemented feature", 9: "promoted (failed)", 190: "OCF_DEGRADED", 191: "promoted (degraded)"}
-	return cmp.Or(older[rc], strings.ToLower(text))
+	return cmp.Or(older[rc], o.resultWords(text))
+}
+
+// resultWords gives the description of a result the case that it has in the announced version.
+func (o *Options) resultWords(text string) string {
+	if o.OldWords {
+		return strings.ToLower(text)
+	}
+	return text
 }
 
 // statusText describes a recorded operation status.

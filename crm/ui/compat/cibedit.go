@@ -108,7 +108,7 @@ func (o *cibadminOptions) change(root, given *xmltree.Element, path *xmltree.XPa
 		replaceContent(target, given)
 	case "delete", "delete-all":
 		if place := section(root, o.scope); place != nil {
-			deleteLike(place, given)
+			return o.deleteLike(place, given)
 		}
 	case "erase":
 		for _, name := range []string{"crm_config", "resources", "constraints", "rsc_defaults", "op_defaults", "acls", "fencing-topology", "tags", "alerts"} {
@@ -133,7 +133,9 @@ func (o *cibadminOptions) changeMatches(root, given *xmltree.Element, path *xmlt
 	}
 	if o.what == "delete" || o.what == "delete-all" {
 		for _, e := range found {
-			e.Remove()
+			if err := o.remove(e); err != nil {
+				return err
+			}
 		}
 		return nil
 	}
@@ -170,12 +172,14 @@ func noSuchObject(given *xmltree.Element) error {
 
 // deleteLike deletes the first element below place that has the name and all attributes of given. Of a section with
 // objects in it, it deletes these.
-func deleteLike(place, given *xmltree.Element) {
+func (o *cibadminOptions) deleteLike(place, given *xmltree.Element) (err error) {
 	if given.Name == place.Name && place.Parent != nil {
 		for _, child := range given.Children {
-			deleteLike(place, child)
+			if err := o.deleteLike(place, child); err != nil {
+				return err
+			}
 		}
-		return
+		return nil
 	}
 	place.Each(func(e *xmltree.Element) bool {
 		differs := func(a xmltree.Attr) bool {
@@ -185,9 +189,24 @@ func deleteLike(place, given *xmltree.Element) {
 		if e == place || e.Name != given.Name || e.Name == xmltree.CommentName || slices.ContainsFunc(given.Attrs, differs) {
 			return true
 		}
-		e.Remove()
+		err = o.remove(e)
 		return false
 	})
+	return err
+}
+
+// remove deletes an element. A section that every document has stays; --force empties it.
+func (o *cibadminOptions) remove(e *xmltree.Element) error {
+	empty := section(emptyCIB("", 0), e.Name)
+	switch {
+	case empty == nil || e.Name == "status" || e.Parent == nil || e.Parent.Name != sectionParent(e.Name):
+		e.Remove()
+	case o.force:
+		replaceContent(e, empty)
+	default:
+		return coded(exitConfig, "<%s> cannot be deleted; --force empties it", e.Name)
+	}
+	return nil
 }
 
 // sameObject reports whether two elements are versions of one object: they have one name and id, or are equal comments.

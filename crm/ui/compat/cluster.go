@@ -207,10 +207,13 @@ func (c *cluster) attributeOwner(name string) (string, error) {
 	return c.node(name)
 }
 
-// node returns name, or when it is empty the node on which the tool runs: an agent's node, or the daemon's.
+// node returns name, or when it is empty the node on which the tool runs: an agent's node, the daemon's, or with a file this host.
 func (c *cluster) node(name string) (string, error) {
 	if name = namedNode(name); name != "" {
 		return name, nil
+	}
+	if c.client == nil {
+		return os.Hostname()
 	}
 	l, err := c.local()
 	if err != nil {

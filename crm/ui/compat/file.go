@@ -117,7 +117,7 @@ func meaning(doc *cib.Document) string {
 		return err.Error()
 	}
 	root.Each(func(e *xmltree.Element) bool {
-		if e.Name != "resources" && e.Name != "constraints" && e.Name != "rule" {
+		if e.Name != "resources" && e.Name != "rule" {
 			slices.SortStableFunc(e.Children, func(a, b *xmltree.Element) int { return strings.Compare(a.Name, b.Name) })
 		}
 		return true

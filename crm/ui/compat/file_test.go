@@ -36,6 +36,19 @@ func TestFile_ChangedInPlace(t *testing.T) {
 	}
 }
 
+// An agent can be tried on a file, without a cluster that says on which node it runs.
+func TestFile_TheLocalNodeIsThisHost(t *testing.T) {
+	host, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	writeText(t, onFile(t), strings.ReplaceAll(toolsDoc, `uname="n1"`, `uname="`+host+`"`))
+	t.Setenv("OCF_RESOURCE_INSTANCE", "st")
+	if code, out, errs := runTool(t, "crm_master -l reboot -G -q"); code != exitOK || out != "10\n" {
+		t.Errorf("exit %d, %q, %s", code, out, errs)
+	}
+}
+
 // A configuration that is kept in a file has no status, and nothing follows from that for its nodes.
 func TestVerify_WithoutStatus(t *testing.T) {
 	const saved = `<cib><configuration><crm_config/><nodes><node id="1" uname="ant"/></nodes>

@@ -22,9 +22,9 @@ func localTime(seconds int64) string {
 	return time.Unix(seconds, 0).Format("Mon Jan _2 15:04:05 2006")
 }
 
-// refuseInstance refuses the name of one instance of an anonymous clone, where the command would act on all of them.
+// refuseInstance refuses the name of one instance where the command would act on all of them: constraints name no instance.
 func (o *resourceOptions) refuseInstance(r *model.Resource) error {
-	if strings.Contains(o.id, ":") && !r.Unique {
+	if strings.Contains(o.id, ":") && (!r.Unique || o.what != "restart") {
 		return failedOperation(exitInvalid, "Cannot operate on clone resource instance '%s'", o.id)
 	}
 	return nil
@@ -39,15 +39,12 @@ func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
 	if err != nil {
 		return err
 	}
-	places := activeOn(r, false)
-	from := o.node
-	if o.node == "" || o.what == "move" && o.force && !slices.Contains(places, o.node) {
-		if from, err = o.here(r, places); err != nil {
-			return err
-		}
-	}
-	if o.what == "ban" || o.node == "" {
-		return o.banFrom(c, r, from, end)
+	from, unclear := o.here(r)
+	switch {
+	case o.node == "" && unclear != nil:
+		return unclear
+	case o.what == "ban" || o.node == "":
+		return o.banFrom(c, r, cmp.Or(o.node, from), end)
 	}
 	if o.promoted && !promotable(r) {
 		if o.promoted = false; !o.quiet {
@@ -59,7 +56,7 @@ func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
 	if errors.Is(err, ops.ErrAlreadyThere) {
 		return coded(exitExists, "%s is on %s already", o.id, o.node)
 	}
-	if err != nil || from == o.node {
+	if err != nil || !o.force || unclear != nil || from == o.node {
 		return err
 	}
 	return o.banFrom(c, r, from, end)
@@ -82,8 +79,9 @@ func (o *resourceOptions) request(r *model.Resource, q ops.Request) ops.Request 
 	return q
 }
 
-// here is the node that --move and --ban mean when they name none.
-func (o *resourceOptions) here(r *model.Resource, places []string) (string, error) {
+// here is the node that --move and --ban mean when they name none, and the one that --move --force bans.
+func (o *resourceOptions) here(r *model.Resource) (string, error) {
+	places := activeOn(r, false)
 	if promoted := activeOn(r, true); len(places) != 1 && len(promoted) == 1 {
 		return promoted[0], nil
 	}

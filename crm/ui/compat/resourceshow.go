@@ -30,7 +30,7 @@ func (o *resourceOptions) show(c *cluster, v *model.Cluster, r *model.Resource) 
 	case "get":
 		return o.get(c, v, r)
 	case "locate":
-		o.locate(r)
+		o.locate(v, r)
 	case "constraints":
 		o.constraints(v, o.top(r))
 	case "why":
@@ -77,7 +77,7 @@ func (o *resourceOptions) operations(c *cluster, v *model.Cluster, r *model.Reso
 	for i := range v.Doc.Status.Nodes {
 		st := &v.Doc.Status.Nodes[i]
 		n := v.NodeByName(st.Name)
-		if o.node != "" && st.Name != o.node || n == nil || o.what == "operations" && (!n.Online || len(n.Running) == 0) {
+		if o.node != "" && st.Name != o.node || n == nil || !n.Online && !v.Options.FencingEnabled {
 			continue
 		}
 		for j := range st.History {
@@ -88,11 +88,37 @@ func (o *resourceOptions) operations(c *cluster, v *model.Cluster, r *model.Reso
 			}
 			ops := slices.Clone(h.Operations)
 			slices.SortStableFunc(ops, func(a, b cib.HistoryOp) int { return int(a.CallID - b.CallID) })
+			if o.what == "operations" {
+				ops = sinceStart(ops)
+			}
 			for k := range ops {
 				o.operationLine(v, x, st.Name, h.ID, &ops[k])
 			}
 		}
 	}
+}
+
+// sinceStart returns of the operations of a resource those from its last start on, or none if it has stopped since.
+// Where no start is recorded, one that shows the resource as active stands for it.
+func sinceStart(ops []cib.HistoryOp) []cib.HistoryOp {
+	start, stop, active := -1, -1, -1
+	for i := range ops {
+		switch e := &ops[i]; {
+		case e.Operation == "stop" && e.RC == 0:
+			stop = i
+		case e.Operation == "start" || e.Operation == "migrate_from":
+			start = i
+		case e.Operation == "promote" || e.Operation == "demote", e.Operation == "monitor" && active <= stop && (e.RC == 0 || e.RC == 8):
+			active = i
+		}
+	}
+	if start < 0 {
+		start = active
+	}
+	if start < stop {
+		return nil
+	}
+	return ops[max(start, 0):]
 }
 
 // historyResource is the resource that a name in the history of a node means, of instances the one that is there.
@@ -181,11 +207,11 @@ func (o *resourceOptions) query(c *cluster, v *model.Cluster, r *model.Resource)
 		o.xml.Close("resource_config")
 		return nil
 	}
-	eachPrimitive(r, func(p *model.Resource) {
-		if p == r || len(p.Active) > 0 {
-			o.printf("%s\n", status.Line(v, p, true, o.f.release().oldWords))
-		}
-	})
+	if oldWords := o.f.release().oldWords; r.Kind == cib.Primitive {
+		o.printf("%s\n", status.Line(v, r, true, oldWords))
+	} else {
+		o.printf("%s", status.Parts(v, r, oldWords))
+	}
 	o.printf("Resource XML:\n%s", text)
 	return nil
 }
@@ -242,12 +268,12 @@ func metaValue(r *model.Resource, name string) (string, bool) {
 	return "", false
 }
 
-func (o *resourceOptions) locate(r *model.Resource) {
+func (o *resourceOptions) locate(v *model.Cluster, r *model.Resource) {
 	type place struct{ node, role string }
 	var list []place
 	parts := []*model.Resource{r}
-	if r.Instance >= 0 && r.ID != o.id && r.Parent != nil {
-		parts = slices.Clone(r.Parent.Children) // the configured name of an anonymous instance means all of them
+	if r.ID != o.id { // the configured name of what is cloned means all instances
+		parts = slices.DeleteFunc(slices.Clone(v.All), func(x *model.Resource) bool { return x.ConfigID != o.id })
 	}
 	for _, part := range parts {
 		eachPrimitive(part, func(p *model.Resource) {

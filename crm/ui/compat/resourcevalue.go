@@ -121,6 +121,8 @@ func (c *valueChange) edit(r *cib.Resource) error {
 	switch {
 	case c.meta:
 		sets, kind = &r.Meta, "meta_attributes"
+	case c.util && c.what == "set" && r.Kind != cib.Primitive:
+		return coded(exitConfig, "a %s has no utilization of its own: set it for its primitives", r.Kind)
 	case c.util:
 		sets, kind = &r.Utilization, "utilization"
 	}

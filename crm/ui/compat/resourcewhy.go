@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
+	"github.com/quorate/quorate/crm/policy/values"
 )
 
 // constraints shows the locations of r, and its colocations with the locations of the others.
@@ -181,7 +182,7 @@ func hindrances(v *model.Cluster, x *model.Resource, node *model.Node) (list []h
 	if x.LockNode != nil {
 		add("locked-to", x.LockNode.Name, "Resource '%s' is locked to node %s due to shutdown", x.ID, x.LockNode.Name)
 	}
-	if !x.Managed {
+	if managed, set := values.Bool(x.Meta["is-managed"]); x.Maintenance || set && !managed { // not what is blocked by a failure
 		add("unmanaged", "true", "Configuration prevents cluster from stopping or starting unmanaged '%s'", x.ID)
 	}
 	nodes := v.Nodes
