@@ -402,6 +402,20 @@ type Local struct {
 
 	// Lost are the nodes that are not there, as far as this process of the daemon saw them go.
 	Lost []Lost `json:"lost,omitempty"`
+
+	// Fencings are those that this node has decided on without quorum and that the state does not have yet, newest first.
+	// Of the attempts that failed only the last one is kept.
+	Fencings []OwnFencing `json:"fencings,omitempty"`
+}
+
+// OwnFencing is a fencing that one of two voters has decided on by itself.
+type OwnFencing struct {
+	Target string    `json:"target"`
+	Action string    `json:"action"` // reboot, off
+	By     string    `json:"by"`
+	Ended  time.Time `json:"ended,omitzero"` // zero while it is under way
+	OK     bool      `json:"ok,omitempty"`
+	Detail string    `json:"detail,omitempty"` // what went wrong on the way
 }
 
 // StopReply says how a node has left.

@@ -638,7 +638,7 @@ func (d *instance) local() api.Local {
 			out.QuorumSince = d.loop.quorumSince
 		}
 		out.Alone, out.PendingRuns = n.Alone(), n.Busy()
-		out.Troubles = n.Warnings()
+		out.Troubles, out.Fencings = n.Warnings(), n.OwnFencings()
 		if stopped := n.StoppedAlone(); len(stopped) > 0 && !out.Quorate {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("not running on %s any more, which cannot be recorded without quorum: %s", d.name, short(strings.Join(stopped, " "))))
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -601,5 +602,34 @@ func TestFencing_SilentBeforeOn(t *testing.T) {
 	h.run(doubtPause, nil)
 	if list := h.history(); len(list) != 1 || !list[0].OK {
 		t.Errorf("history when it is switched on: %+v", list)
+	}
+}
+
+// One of two nodes cannot record its fencing of the other one before that has succeeded. It tells of it meanwhile, and then the history
+// has the last failure, too.
+func TestFencing_TwoNodesUnrecorded(t *testing.T) {
+	h := newHarness(t, 2, "", primitive("power", pair("p1", "pcmk_reboot_retries", "1")), "")
+	h.run(30*time.Second, h.settled)
+	p, victim := h.leader(), h.follower()
+	answers := []agents.Result{{RC: agents.RCGeneric, Reason: "no route"}, {RC: agents.RCGeneric, Reason: "wrong password"}, {}}
+	h.fence = func(string, agents.Request) (agents.Result, time.Duration) {
+		return answers[min(len(h.runs), len(answers))-1], 2 * time.Second
+	}
+	victim.dead = true
+	pending := api.OwnFencing{Target: victim.name, Action: "reboot", By: p.name}
+	h.run(20*time.Second, func() bool { return len(h.runs) == 1 })
+	if list := p.n.OwnFencings(); len(list) != 1 || list[0] != pending {
+		t.Errorf("during the first attempt: %+v", list)
+	}
+	h.run(20*time.Second, func() bool { return len(h.runs) == 3 })
+	if list := p.n.OwnFencings(); len(list) != 2 || list[0] != pending || list[1].OK || list[1].Ended.IsZero() || list[1].Detail != "power reboot: wrong password" {
+		t.Errorf("during the third attempt: %+v", list)
+	}
+	h.run(20*time.Second, h.ended(victim.name))
+	if list := h.history(); len(list) < 2 || list[len(list)-2].Detail != "power reboot: wrong password" || !list[len(list)-1].OK {
+		t.Errorf("history %+v, want the last failure and the success", list)
+	}
+	if list := p.n.OwnFencings(); len(list) != 0 {
+		t.Errorf("after it is recorded: %+v", list)
 	}
 }

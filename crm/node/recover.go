@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/membership/quorum"
@@ -16,6 +17,18 @@ func (n *Node) Quorate() bool { return n.leaderHeard() }
 
 // StoppedAlone names the resources that do not run here any more, though the state says so: without quorum that cannot be recorded.
 func (n *Node) StoppedAlone() []string { return n.member.StoppedAlone() }
+
+// OwnFencings lists the fencings that this node has decided on by itself and that the state does not have yet, newest first.
+func (n *Node) OwnFencings() (list []api.OwnFencing) {
+	if o := n.votes.order; o != nil && o.pending != nil {
+		list = append(list, api.OwnFencing{Target: o.pending.Target, Action: o.pending.FenceOp, By: n.cfg.Name})
+	}
+	for _, r := range slices.Backward(n.member.UntoldResults()) {
+		list = append(list, api.OwnFencing{Target: r.Local.Target, Action: r.Local.FenceOp, By: n.cfg.Name,
+			Ended: time.Unix(r.LastChange, 0).UTC(), OK: r.RC == 0, Detail: r.ExitReason})
+	}
+	return list
+}
 
 // Waits says in a sentence or two what this node waits for without quorum, and what an administrator can do; "" with quorum.
 func (n *Node) Waits() string {

@@ -1,9 +1,11 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
@@ -20,28 +22,39 @@ func Describe(doc *cib.Document, s *command.State) {
 	doc.Head.UpdateUser, doc.Head.UpdateClient, doc.Head.UpdateOrigin = last.Actor, last.Message, last.Origin
 }
 
-// FencingEvents lists the fencings of a live cluster that are under way or over, newest first.
-func FencingEvents(s *command.State) (list []FencingEvent) {
+// FencingEvents lists the fencings of a live cluster that are under way or over, newest first. l is what the node that was
+// asked knows beyond the state.
+func FencingEvents(s *command.State, l *api.Local) (list []FencingEvent) {
 	for i := range s.Pending {
 		if p := &s.Pending[i]; p.Task == "stonith" {
 			list = append(list, FencingEvent{Target: p.Target, Action: p.FenceOp, State: FencingPending, By: p.Node,
-				Client: "quorated", Origin: p.Node})
+				Client: fencingClient, Origin: p.Node})
 		}
 	}
-	for _, r := range slices.Backward(s.Fencing) {
-		e := FencingEvent{Target: r.Target, Action: r.Op, State: FencingFailed, By: r.By, Client: "quorated", Origin: r.By,
-			Completed: time.UnixMilli(r.Ended)}
-		if r.OK {
-			e.State = FencingDone
-		} else {
-			e.Detail = r.Detail
-		}
-		if r.Actor != "" {
-			e.Client = r.Actor
+	for _, f := range l.Fencings {
+		e := FencingEvent{Target: f.Target, Action: f.Action, State: FencingPending, By: f.By, Client: fencingClient, Origin: f.By}
+		if !f.Ended.IsZero() {
+			e.end(f.Ended, f.OK, f.Detail)
 		}
 		list = append(list, e)
 	}
+	for _, r := range slices.Backward(s.Fencing) {
+		e := FencingEvent{Target: r.Target, Action: r.Op, By: r.By, Client: cmp.Or(r.Actor, fencingClient), Origin: r.By}
+		e.end(time.UnixMilli(r.Ended), r.OK, r.Detail)
+		list = append(list, e)
+	}
 	return list
+}
+
+// fencingClient stands for the cluster where it has asked for a fencing itself.
+const fencingClient = "quorated"
+
+// end fills in how a fencing has ended.
+func (e *FencingEvent) end(at time.Time, ok bool, detail string) {
+	e.Completed, e.State = at, FencingDone
+	if !ok {
+		e.State, e.Detail = FencingFailed, detail
+	}
 }
 
 // FeatureSets gives the members of a live cluster the feature set that its tools stand for. Pacemaker's nodes tell theirs in an

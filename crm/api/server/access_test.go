@@ -289,6 +289,23 @@ func TestAccess_StatusOnly(t *testing.T) {
 	}
 }
 
+// What a fence agent has written is kept from the same callers before a fencing is recorded as afterwards.
+func TestAccess_OwnFencings(t *testing.T) {
+	f := newFixture(t)
+	local := api.Local{Node: "n1", Fencings: []api.OwnFencing{{Target: "far", Detail: "the agent's words"}}}
+	f.backend.onLocal = func() api.Local { return local }
+	for role, want := range map[string]bool{"root": true, "reader": true, "monitor": false} {
+		text := f.ask(callers()[role], "GET", api.PathLocal, nil).Body.String()
+		if !strings.Contains(text, `"far"`) || strings.Contains(text, "the agent's words") != want {
+			t.Errorf("%s sees %s", role, text)
+		}
+	}
+	f.permit(cib.ACLPermission{ID: "p1", Kind: "read", XPath: "//resources"})
+	if w := f.ask(limited, "GET", api.PathLocal, nil); w.Code != http.StatusOK || strings.Contains(w.Body.String(), `"far"`) {
+		t.Errorf("who sees a part: %d %s", w.Code, w.Body)
+	}
+}
+
 func TestAccess_Asked(t *testing.T) {
 	f := newFixture(t)
 	who := callers()

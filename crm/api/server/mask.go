@@ -139,6 +139,15 @@ func (s *Server) show(r *http.Request, id acl.Identity, st *command.State) (*com
 	}
 }
 
+// withoutDetails returns fencings without what their agents wrote, as State.Status has those that are recorded.
+func withoutDetails(list []api.OwnFencing) []api.OwnFencing {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Detail = ""
+	}
+	return list
+}
+
 // dropHiddenResources takes out of a reduced state what it knows of resources that its document does not have.
 func dropHiddenResources(st *command.State) {
 	shown := map[string]bool{}

@@ -542,11 +542,11 @@ func (s *Server) local(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 	l := s.cfg.Backend.Local()
 	if p := s.policy(r.Context()); !p.Reads(id) {
 		if _, err := p.Authorize(id, acl.ConfigRead, nil, nil); err != nil {
-			l.StatusOnly = true
+			l.StatusOnly, l.Fencings = true, withoutDetails(l.Fencings)
 		}
 	}
-	if visibilityOf(r) == seesPart { // these name resources
-		l.Deferred, l.Decision, l.Warnings, l.Troubles = nil, "", nil, nil
+	if visibilityOf(r) == seesPart { // these name what he may not see
+		l.Deferred, l.Decision, l.Warnings, l.Troubles, l.Fencings = nil, "", nil, nil, nil
 	}
 	return write(w, r, l)
 }

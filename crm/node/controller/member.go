@@ -297,10 +297,12 @@ func (m *Member) Finished(id command.ActionID, r command.Result) {
 			r.Notifications = &notifications
 		}
 		// Of those that failed the last one is enough: there may be many until somebody can be told.
-		m.dropped = true
-		m.outbox = slices.DeleteFunc(m.outbox, func(q command.Result) bool {
-			return q.Local != nil && q.Local.Task == "stonith" && q.Local.Target == p.Target && q.RC != 0
-		})
+		if r.RC != 0 {
+			m.dropped = true
+			m.outbox = slices.DeleteFunc(m.outbox, func(q command.Result) bool {
+				return isOwnFencing(q) && q.Local.Target == p.Target && q.RC != 0
+			})
+		}
 	}
 	m.outbox = append(m.outbox, r)
 }
@@ -393,9 +395,19 @@ func (m *Member) FencedAll(target *command.Member) {
 
 // Untold reports whether a fencing that this node decided on by itself is not recorded yet. Nothing should be decided
 // before it is.
-func (m *Member) Untold() bool {
-	return slices.ContainsFunc(m.outbox, func(r command.Result) bool { return r.Local != nil && r.Local.Task == "stonith" })
+func (m *Member) Untold() bool { return slices.ContainsFunc(m.outbox, isOwnFencing) }
+
+// UntoldResults returns the results for which Untold holds, oldest first.
+func (m *Member) UntoldResults() (list []command.Result) {
+	for i := range m.outbox {
+		if isOwnFencing(m.outbox[i]) {
+			list = append(list, m.outbox[i])
+		}
+	}
+	return list
 }
+
+func isOwnFencing(r command.Result) bool { return r.Local != nil && r.Local.Task == "stonith" }
 
 // StoppedAlone names the resources that this node has stopped by itself, or found stopped, while the log has them as active here.
 func (m *Member) StoppedAlone() (names []string) {

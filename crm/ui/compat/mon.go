@@ -331,9 +331,13 @@ func (m *mon) render() (string, error) {
 	if m.o.simple && m.o.format != "xml" {
 		return simpleStatus(v), nil
 	}
+	fencings, err := c.fencings()
+	if err != nil {
+		return "", err
+	}
 	o := m.o.status(v)
 	o.OldWords = m.as.oldWords
-	o.Fencing = m.o.fencings(c.fencings())
+	o.Fencing = m.o.fencings(fencings)
 	switch m.o.format {
 	case "none":
 		return "", nil

@@ -164,7 +164,11 @@ func (o *stonithOptions) last(c *cluster) error {
 	if err != nil {
 		return err
 	}
-	for _, e := range c.fencings() {
+	events, err := c.fencings()
+	if err != nil {
+		return err
+	}
+	for _, e := range events {
 		if e.State != status.FencingDone || !strings.EqualFold(e.Target, n.Name) {
 			continue
 		}
@@ -289,9 +293,13 @@ func (o *stonithOptions) devices(c *cluster) error {
 }
 
 func (o *stonithOptions) history(c *cluster) error {
+	all, err := c.fencings()
+	if err != nil {
+		return err
+	}
 	var events []status.FencingEvent
 	seen := make(map[string]bool)
-	for _, e := range c.fencings() {
+	for _, e := range all {
 		key := e.Target + "/" + e.Action + "/" + e.State.String()
 		if o.argument != "*" && !strings.EqualFold(e.Target, o.argument) || !o.f.io.verbose && seen[key] {
 			continue

@@ -63,11 +63,15 @@ func (c *cluster) view() (*model.Cluster, error) {
 }
 
 // fencings are the fencings that are under way or over, newest first.
-func (c *cluster) fencings() []status.FencingEvent {
+func (c *cluster) fencings() ([]status.FencingEvent, error) {
 	if c.state == nil {
-		return nil
+		return nil, nil
 	}
-	return status.FencingEvents(c.state)
+	l, err := c.local()
+	if err != nil {
+		return nil, err
+	}
+	return status.FencingEvents(c.state, l), nil
 }
 
 // mustResource returns the resource of that id, which may be an instance.

@@ -211,7 +211,7 @@ func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
 	doc, leader, snap := v.Document, v.Leader, &editor.Snapshot{Doc: v.Document, State: v.State}
 	if snap.State != nil {
 		status.Describe(doc, snap.State)
-		r.o.Fencing = status.FencingEvents(snap.State)
+		r.o.Fencing = status.FencingEvents(snap.State, v.Local)
 	}
 	look, err := health.Read(v, time.Now())
 	if err != nil {
