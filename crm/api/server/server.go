@@ -326,6 +326,24 @@ func (s *Server) reply(w http.ResponseWriter, r *http.Request, err error) {
 	s.fail(w, status, e)
 }
 
+// whyNoQuorum continues the text of ErrNoQuorum with what this node waits for, and what can be done. It is no hint, because Pacemaker's
+// tools and pcs show the message alone.
+func (s *Server) whyNoQuorum() string {
+	l := s.cfg.Backend.Local()
+	switch {
+	case l.Waits == "":
+		return ""
+	case len(l.Fencings) == 0 || l.Fencings[0].OK:
+		return ": " + l.Waits
+	}
+	progress := "is under way"
+	if slices.ContainsFunc(l.Fencings, func(f api.OwnFencing) bool { return !f.Ended.IsZero() }) {
+		progress = "has failed and is tried again"
+	}
+	return fmt.Sprintf(`: %s has to be fenced first, which %s. Until then nothing can be changed, not even a fence device. `+
+		`If the device cannot do it, make sure that %[1]s is off and run "crm cluster recover %[1]s"`, l.Fencings[0].Target, progress)
+}
+
 // answerTo returns the status and the body that an error is answered with.
 func (s *Server) answerTo(err error) (int, api.Error) {
 	if status, reply, ok := adminReply(err); ok {
@@ -357,7 +375,7 @@ func (s *Server) answerTo(err error) (int, api.Error) {
 	case errors.As(err, &state):
 		return http.StatusConflict, api.Error{Code: api.CodeState, Message: state.Message, Hint: state.Hint}
 	case errors.Is(err, ErrNoQuorum):
-		return http.StatusServiceUnavailable, api.Error{Code: api.CodeNoQuorum, Message: err.Error(),
+		return http.StatusServiceUnavailable, api.Error{Code: api.CodeNoQuorum, Message: err.Error() + s.whyNoQuorum(),
 			Hint: `look at "crm cluster status": are enough nodes up and connected?`}
 	case errors.Is(err, ErrUnknown):
 		return http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown, Message: err.Error(), Hint: `look at "crm cluster status", then at the configuration`}

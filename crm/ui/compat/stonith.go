@@ -426,7 +426,7 @@ func lastFencing(s *command.State, node string) *command.FencingRecord {
 // confirmOff tells the cluster that a node is off. That takes a quorum, which one of two nodes does not have.
 func confirmOff(c *cluster, node string) error {
 	err := c.propose(&command.Entry{Kind: command.KindConfirmDown, ConfirmDown: &command.ConfirmDown{Node: node}})
-	if err == nil || c.client == nil {
+	if err == nil || c.client == nil || strings.Contains(err.Error(), "crm cluster recover") {
 		return err
 	}
 	if l, unknown := c.local(); unknown == nil && !l.Quorate {
