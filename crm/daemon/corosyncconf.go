@@ -67,6 +67,10 @@ func describeAsCorosync(s *command.State, keyFile string) []byte {
 		}
 		fmt.Fprintf(&b, "        name: %s\n        nodeid: %d\n    }\n", m.Name, m.NodeID)
 	}
-	b.WriteString("}\n\nquorum {\n    provider: corosync_votequorum\n}\n")
+	b.WriteString("}\n\nquorum {\n    provider: corosync_votequorum\n")
+	if s.MayVote() == 2 {
+		b.WriteString("    two_node: 1\n")
+	}
+	b.WriteString("}\n")
 	return b.Bytes()
 }

@@ -51,6 +51,9 @@ func (b fakeBackend) View(context.Context, server.Confirmation) (*command.State,
 }
 
 func (b fakeBackend) Propose(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
+	if len(b.Local().Fencings) > 0 {
+		return 0, command.Outcome{}, server.ErrNoQuorum
+	}
 	return b.cluster.propose(ctx, e)
 }
 

@@ -98,7 +98,7 @@ func lossOf(st *command.State, node, leader string, now time.Time) ([]span, erro
 		spans = append(spans, span{"election", electionBackstop, "it leads: another leader is elected, usually at once; at worst, when votes are lost, by raft's own time-out"})
 	}
 	fence := fencingSpan(st, node)
-	if node == leader && mayVote(st) == 2 && fence.time > 0 {
+	if node == leader && st.MayVote() == 2 && fence.time > 0 {
 		wait := headStart(st)
 		fence.time, fence.why = fence.time+wait, fmt.Sprintf("its head start of %v as the leader of two; then %s", wait, fence.why)
 	}
@@ -126,17 +126,6 @@ func remoteDetection(r *command.RemoteNode, dead time.Duration) span {
 		return span{"detection", limit + dead, fmt.Sprintf("%v of silence, and a last attempt to reach it", limit)}
 	}
 	return span{"detection", 3 * dead, fmt.Sprintf("dead-after %v, and up to twice that while the other members try to reach it", dead)}
-}
-
-// mayVote counts the members that are not barred from voting.
-func mayVote(st *command.State) (count int) {
-	for i := range st.Members {
-		m := &st.Members[i]
-		if n := st.Document.Config.Node(m.Name); !m.Removed && (n == nil || !strings.EqualFold(n.Voter, "no")) {
-			count++
-		}
-	}
-	return count
 }
 
 // headStart is how long the leader of two voters is left alone at worst.

@@ -20,7 +20,7 @@ func UntilRecovery(st *command.State, node, leader string, now time.Time) (forec
 	}
 	t, _, _ := timing.Of(st.Document)
 	out := fencingTime(st, node)
-	if node == leader && mayVote(st) == 2 && out.Worst > 0 {
+	if node == leader && st.MayVote() == 2 && out.Worst > 0 {
 		out.Usual += headStart(st)
 	}
 	out.Usual, out.Worst = out.Usual+t.Dead, 0

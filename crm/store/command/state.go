@@ -16,6 +16,7 @@ package command
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 )
@@ -321,6 +322,17 @@ func (n *State) editMember(name string) *Member {
 	}
 	n.Members = slices.Clone(n.Members)
 	return n.Member(name)
+}
+
+// MayVote counts the members that are not barred from voting.
+func (s *State) MayVote() (count int) {
+	for i := range s.Members {
+		m := &s.Members[i]
+		if n := s.Document.Config.Node(m.Name); !m.Removed && (n == nil || !strings.EqualFold(n.Voter, "no")) {
+			count++
+		}
+	}
+	return count
 }
 
 // MemberByID returns the live member with the node id; nil = none.

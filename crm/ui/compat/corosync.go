@@ -5,6 +5,8 @@ import (
 	"log/syslog"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/crm/api"
 )
 
 // cmapctl is corosync-cmapctl, of which fence agents and pcs use the queries: they look for nodes in the list.
@@ -19,16 +21,13 @@ func cmapctl(stdio IO, args []string) int {
 	if done {
 		return code
 	}
-	c, end, err := openView()
+	c, l, end, err := openNode()
 	if err != nil {
 		return f.failed(err)
 	}
 	defer end()
-	if c.state == nil {
-		return f.failed(errNeedsCluster)
-	}
 	found := false
-	for _, e := range cmap(c) {
+	for _, e := range append(cmap(c), quorumKeys(c, l)...) {
 		match := len(keys) == 0 || slices.ContainsFunc(keys, func(k string) bool { return k == e.key || !get && strings.HasPrefix(e.key, k) })
 		switch {
 		case !match:
@@ -41,7 +40,7 @@ func cmapctl(stdio IO, args []string) int {
 		found = true
 	}
 	if !found {
-		return f.fail(exitError, "no such key: there are totem.cluster_name, runtime.members.ID.status and nodelist.node.N.name, .nodeid and .ringM_addr")
+		return f.fail(exitError, "no such key: there are totem.cluster_name, quorum.provider, quorum.two_node, runtime.votequorum.two_node, runtime.members.ID.status and nodelist.node.N.name, .nodeid and .ringM_addr")
 	}
 	return exitOK
 }
@@ -73,6 +72,19 @@ func cmap(c *cluster) []cmapEntry {
 		}
 	}
 	return list
+}
+
+// quorumKeys lists the keys about quorum. Those of the configuration agree with corosync.conf, and that of the runtime with corosync-quorumtool.
+func quorumKeys(c *cluster, l *api.Local) []cmapEntry {
+	list := []cmapEntry{{"quorum.provider", "str", "corosync_votequorum"}}
+	if c.state.MayVote() == 2 {
+		list = append(list, cmapEntry{"quorum.two_node", "u8", "1"})
+	}
+	twoVoters := "0"
+	if len(l.Voters) == 2 {
+		twoVoters = "1"
+	}
+	return append(list, cmapEntry{"runtime.votequorum.two_node", "u8", twoVoters})
 }
 
 // haLogger is ha_logger: a line for the system log.

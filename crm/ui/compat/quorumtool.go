@@ -53,6 +53,10 @@ func quorumTool(stdio IO, args []string) int {
 	if order == "n" {
 		slices.SortStableFunc(q.members, func(a, b voteMember) int { return strings.Compare(a.name, b.name) })
 	}
+	if !list && l.Waits != "" {
+		// pcs shows nothing else without quorum. It also reads both outputs as one, and takes all that follows the table for nodes.
+		fmt.Fprintf(stdio.Err, "%s: %s\n", f.name, l.Waits)
+	}
 	if !list {
 		fmt.Fprint(stdio.Out, q.text(time.Now(), hex))
 	}
@@ -112,13 +116,14 @@ func (q votes) text(now time.Time, hex bool) string {
 	for _, m := range q.members {
 		total += m.votes
 	}
-	quorate, flags := "No", ""
+	needed, flags := q.expected/2+1, ""
+	quorate, blocked := "No", "Activity blocked"
 	if q.quorate {
-		quorate, flags = "Yes", "Quorate "
+		quorate, blocked, flags = "Yes", " ", "Quorate "
 	}
-	blocked := ""
-	if !q.quorate {
-		blocked = "Activity blocked"
+	if q.expected == 2 {
+		// Either voter can continue alone, but only if it has been together with the other one since it started.
+		needed, flags = 1, "2Node "+flags+"WaitForAll "
 	}
 	number := "%d"
 	if hex {
@@ -139,7 +144,7 @@ func (q votes) text(now time.Time, hex bool) string {
 	line("Expected votes", fmt.Sprint(q.expected))
 	line("Highest expected", fmt.Sprint(q.expected))
 	line("Total votes", fmt.Sprint(total))
-	line("Quorum", fmt.Sprintf("%d %s ", q.expected/2+1, blocked))
+	line("Quorum", fmt.Sprintf("%d %s", needed, blocked))
 	line("Flags", flags)
 	b.WriteByte('\n')
 	return b.String()
