@@ -39,11 +39,27 @@ func FencingEvents(s *command.State, l *api.Local) (list []FencingEvent) {
 		list = append(list, e)
 	}
 	for _, r := range slices.Backward(s.Fencing) {
-		e := FencingEvent{Target: r.Target, Action: r.Op, By: r.By, Client: cmp.Or(r.Actor, fencingClient), Origin: r.By}
+		e := FencingEvent{Target: r.Target, Action: r.Op, By: r.By, Client: cmp.Or(r.Actor, fencingClient), Origin: r.By, Confirmed: r.Confirmed()}
 		e.end(time.UnixMilli(r.Ended), r.OK, r.Detail)
 		list = append(list, e)
 	}
+	markLaterSuccesses(list)
 	return list
+}
+
+// markLaterSuccesses fills in LaterBy. Of several successes Pacemaker names the newest, which is the first in the list.
+func markLaterSuccesses(list []FencingEvent) {
+	succeeded := map[[2]string]string{}
+	for i := range list {
+		e := &list[i]
+		switch key := [2]string{e.Target, e.Action}; e.State {
+		case FencingDone:
+			succeeded[key] = cmp.Or(succeeded[key], e.delegate())
+		case FencingFailed:
+			e.LaterBy = succeeded[key]
+		case FencingPending:
+		}
+	}
 }
 
 // fencingClient stands for the cluster where it has asked for a fencing itself.

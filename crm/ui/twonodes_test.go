@@ -29,8 +29,8 @@ func TestTwoNodes_FencingIsShown(t *testing.T) {
 	c := newSurvivor(t)
 	inXML := []string{`<fence_event status="pending"`, `<fence_event status="failed" exit-reason="power off: no route"`}
 	for line, wanted := range map[string][]string{
-		"crm_mon -1":                         {"Failed Fencing Actions:", "power off: no route", "Pending Fencing Actions:"},
-		"stonith_admin -H b --verbose":       {"2 events found"},
+		"crm_mon -1":                         {"Failed Fencing Actions:", "power off: no route", "Pending Fencing Actions:\n  * reboot of b for quorated@a last pending\n"},
+		"stonith_admin -H b --verbose":       {"reboot of b pending: client=quorated, origin=a\nreboot of b failed (power off: no route): ", "2 events found"},
 		"crm_mon --output-as=xml":            inXML,
 		"stonith_admin -H * --output-as=xml": inXML,
 		"crm status --output xml":            inXML,

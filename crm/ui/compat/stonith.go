@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
@@ -57,7 +58,7 @@ func stonithAdmin(stdio IO, args []string) int {
 		{short: 's', long: "list-targets", value: true, arg: "DEVICE", help: "nodes that a device can fence, as configured", set: do("targets")},
 		{short: 'M', long: "metadata", help: "metadata of the agent that -a names", set: do("metadata")},
 		{short: 'Q', long: "query", value: true, arg: "DEVICE", help: "whether a device is active", set: do("query")},
-		{short: 'H', long: "history", value: true, arg: "NODE", help: "what was fenced; * is all nodes; with --verbose all that is recorded", set: do("history")},
+		{short: 'H', long: "history", value: true, arg: "NODE", help: "the last fencing that succeeded; * is all nodes; with --verbose all, also failed and pending ones", set: do("history")},
 		{short: 'h', long: "last", value: true, arg: "NODE", help: "when a node was fenced last", set: do("last")},
 		{short: 'R', long: "register", value: true, arg: "DEVICE", help: "configure a fence device with the agent of -a and the parameters of -o", set: do("register")},
 		{short: 'D', long: "deregister", value: true, arg: "DEVICE", help: "delete a fence device from the configuration", set: do("deregister")},
@@ -292,57 +293,51 @@ func (o *stonithOptions) devices(c *cluster) error {
 	return nil
 }
 
+// history shows the fencings of a node, or of all. As text and without --verbose that is only the last one that succeeded.
 func (o *stonithOptions) history(c *cluster) error {
-	all, err := c.fencings()
+	events, err := c.fencings()
+	if err != nil {
+		return err
+	}
+	events = slices.DeleteFunc(events, func(e status.FencingEvent) bool { return o.argument != "*" && !strings.EqualFold(e.Target, o.argument) })
+	if o.cleanup && len(events) > 0 {
+		return coded(exitUnimplemented, "--cleanup is not served: the history of fencing is part of the cluster's record, and its oldest entries go by themselves")
+	}
+	if o.xml != nil {
+		return o.historyXML(c, events)
+	}
+	if o.quiet || !o.f.io.verbose {
+		events = slices.DeleteFunc(events, func(e status.FencingEvent) bool { return e.State != status.FencingDone })
+		events = events[:min(len(events), 1)]
+	}
+	for _, e := range events {
+		if o.quiet {
+			o.printf("%d\n", e.Completed.Unix())
+		} else {
+			o.printf("%s\n", plain.Line(e.Line(status.FencingForm{Detail: true, Whole: o.f.io.verbose, Zone: time.Local})))
+		}
+	}
+	if !o.quiet {
+		o.printf("%d %s found\n", len(events), map[bool]string{true: "event", false: "events"}[len(events) == 1])
+	}
+	return nil
+}
+
+// historyXML writes fencings, without --verbose the newest of each target, action and state.
+func (o *stonithOptions) historyXML(c *cluster, all []status.FencingEvent) error {
+	v, err := c.view()
 	if err != nil {
 		return err
 	}
 	var events []status.FencingEvent
 	seen := make(map[string]bool)
 	for _, e := range all {
-		key := e.Target + "/" + e.Action + "/" + e.State.String()
-		if o.argument != "*" && !strings.EqualFold(e.Target, o.argument) || !o.f.io.verbose && seen[key] {
-			continue
-		}
-		seen[key] = true
-		events = append(events, e)
-	}
-	if o.cleanup && len(events) > 0 {
-		return coded(exitUnimplemented, "--cleanup is not served: the history of fencing is part of the cluster's record, and its oldest entries go by themselves")
-	}
-	if o.xml != nil {
-		v, err := c.view()
-		if err != nil {
-			return err
-		}
-		o.xml.Raw(status.XML(v, status.Options{Depth: o.xml.Depth(), NoNodes: true, NoResources: true, Fencing: events, FencingAll: true}))
-		return nil
-	}
-	for _, e := range events {
-		when := localTime(e.Completed.Unix())
-		by := e.By
-		if by == "" {
-			by = "a human"
-		}
-		from := ""
-		if e.Origin != "" {
-			from = " from " + e.Origin
-		}
-		switch {
-		case o.quiet && e.State == status.FencingDone:
-			o.printf("%d\n", e.Completed.Unix())
-		case o.quiet:
-		case e.State == status.FencingPending:
-			o.printf("%s wishes to %s node %s\n", e.Origin, e.Action, e.Target)
-		case e.State == status.FencingDone:
-			o.printf("%s was able to %s node %s on behalf of %s%s at %s\n", by, e.Action, e.Target, e.Client, from, when)
-		default:
-			o.printf("%s was not able to %s node %s on behalf of %s%s at %s\n", by, e.Action, e.Target, e.Client, from, when)
+		if key := e.Target + "/" + e.Action + "/" + e.State.String(); o.f.io.verbose || !seen[key] {
+			seen[key] = true
+			events = append(events, e)
 		}
 	}
-	if o.xml == nil && !o.quiet {
-		o.printf("%d %s found\n", len(events), map[bool]string{true: "event", false: "events"}[len(events) == 1])
-	}
+	o.xml.Raw(status.XML(v, status.Options{Depth: o.xml.Depth(), NoNodes: true, NoResources: true, Fencing: events, FencingAll: true}))
 	return nil
 }
 
