@@ -120,8 +120,8 @@ install_all() {
     mkdir -p "$DESTDIR$share"
     sort -u "$list" | while read -r f; do printf '%s  %s\n' "$(sha256sum "$DESTDIR$f" | cut -d' ' -f1)" "$f"; done > "$DESTDIR$manifest"
     chmod 0644 "$DESTDIR$manifest"
+    [ -n "$DESTDIR" ] || ! command -v systemd-sysusers >/dev/null || systemd-sysusers "$PREFIX/lib/sysusers.d/quorate.conf"
     [ -n "$DESTDIR" ] || [ ! -d /run/systemd/system ] || {
-        systemd-sysusers "$PREFIX/lib/sysusers.d/quorate.conf"
         systemd-tmpfiles --create "$PREFIX/lib/tmpfiles.d/quorate.conf"
         systemctl daemon-reload
     }
