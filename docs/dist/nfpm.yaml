@@ -15,6 +15,19 @@ contents:
   - src: "@STAGE@/quorate/"
     dst: /
     type: tree
+  - src: docs/dist/unit-names.sh
+    dst: /usr/share/quorate/unit-names
+    file_info: {mode: 0755}
+  - src: docs/dist/quorate-pcs.service
+    dst: /usr/lib/systemd/system/quorate-pcs.service
+    file_info: {mode: 0644}
+  - src: ../quorate-pcs.service
+    dst: /usr/lib/systemd/system/multi-user.target.wants/quorate-pcs.service
+    type: symlink
+  # Enabling sbd, as its package does, makes it a requirement of the names pacemaker and corosync. This masks that dependency.
+  - src: /dev/null
+    dst: /usr/lib/systemd/system/quorated.service.requires/sbd.service
+    type: symlink
 overrides:
   deb:
     depends: ["quorate-core (>= @DEB_VERSION@)"]
@@ -27,3 +40,7 @@ overrides:
     conflicts: [corosync, crmsh, pacemaker, pacemaker-cli]
 scripts:
   postinstall: docs/dist/postinstall-tools.sh
+  preremove: docs/dist/preremove-tools.sh
+rpm:
+  scripts:
+    posttrans: docs/dist/posttrans-tools.sh

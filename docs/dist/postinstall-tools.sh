@@ -10,6 +10,9 @@ if command -v dpkg-divert >/dev/null; then
 fi
 rm -rf /usr/lib/quorate/pacemaker /usr/lib/quorate/tools
 
+# dpkg has removed Pacemaker by now; for rpm see posttrans-tools.sh. Quorate works without the names, and the script says why they are missing.
+case $1 in configure | abort-remove) /usr/share/quorate/unit-names add || true ;; esac
+
 # The rest is for a first installation: dpkg names no former version then, and rpm counts one package.
 case "$1:${2:-}" in configure: | 1:) ;; *) exit 0 ;; esac
 
