@@ -104,7 +104,7 @@ test-web: build ## the page of "crm web" in a real Chromium, with three daemons 
 test-endian: ## the tests of the storage on a big-endian processor, s390x under qemu-user, which root gets installed
 	@GO='$(GO)' .ci/endian
 
-# ROOTS are root file systems of Debian 12 and 13 with the packages pacemaker, pacemaker-cli-utils, corosync and pcs. They are not changed.
+# ROOTS are root file systems of Debian 12 and 13, as ".ci/debian-root bookworm pcs" and ".ci/debian-root trixie pcs" print them. They are not changed.
 ROOTS ?= $(error name root file systems with ROOTS="DIR ...": docs/operating/pcs.md says how to make them)
 
 test-tools: build ## the tools' options and XML against Pacemaker's help and API schemas, and their answers on running clusters: needs root, xmllint, and ROOTS="DIR ..."
