@@ -118,8 +118,8 @@ test-tools: build ## the tools' options and XML against Pacemaker's help and API
 test-pcs: build ## Debian's pcs on a file and on three nodes, and Ansible's modules that call it, without Pacemaker: needs root, and ROOTS="DIR ..."
 	@for root in $(ROOTS); do .ci/overlay $$root /src/.ci/pcs/run && .ci/pcs/with-ansible $$root /src/.ci/pcs/run ansible || exit 1; done
 
-test-packages: dist ## install the packages with apt and rpm, beside Pacemaker and in its place: needs root, a mirror, and ROOTS="DIR ..."
-	@for root in $(ROOTS); do NETWORK=1 .ci/overlay $$root /src/.ci/packages || exit 1; done
+test-packages: dist ## install the packages with apt and rpm, beside Pacemaker and in its place, and start and stop the node by pcs: needs root, a mirror, and ROOTS="DIR ..."
+	@for root in $(ROOTS); do NETWORK=1 .ci/overlay $$root /src/.ci/packages && .ci/pcs/units $$root || exit 1; done
 
 test-upgrade: build ## three nodes of each release, exchanged node by node to this version, back and again, under load (no root)
 	@GO="$(GO)" sh .ci/releases $(RELEASES)

@@ -105,7 +105,7 @@ func metaOptions() []Option {
 		{Name: "target-role", Type: TypeChoice, Choices: []string{"Stopped", "Started", "Unpromoted", "Promoted"}, OldText: []string{"Slave", "Master", "default", "#default"}, Default: "Started", Help: "Highest role that the resource may have."},
 		{Name: "is-managed", Type: TypeBoolean, Default: "true", Help: "Whether the cluster may start and stop the resource."},
 		{Name: "maintenance", Type: TypeBoolean, Default: "false", Help: "Whether the cluster leaves the resource alone, without monitoring it."},
-		{Name: "resource-stickiness", Type: TypeScore, Help: "Score for staying where it is. Default 0, for instances of clones 1."},
+		{Name: "resource-stickiness", Type: TypeScore, Help: "Score for staying where it is. Default 0, for instances of clones 1. A new cluster has 1 as a resource default."},
 		{Name: "migration-threshold", Type: TypeScore, Default: "INFINITY", Help: "Number of failures on a node after which it may not run there any more. INFINITY: without limit."},
 		{Name: "failure-timeout", Type: TypeDuration, Default: "0", Help: "How long after the last failure the failures are forgotten. 0: never."},
 		{Name: "multiple-active", Type: TypeChoice, Choices: []string{"stop_start", "stop_only", "stop_unexpected", "block"}, Default: "stop_start", Help: "What is done when the resource is found active on more nodes than it should be."},

@@ -175,6 +175,10 @@ func observeHost(ctx context.Context) (*observation, error) {
 	o := &observation{Node: steps.Node{Reached: true, Pacemaker: units[0].running(), Corosync: units[1].running() || units[2].running(),
 		Masked: masked(pacemakerUnit) && masked(corosyncUnit), Tools: toolsAreOwn(), Member: isMember(),
 		SbdActive: units[2].running(), Armed: holdsWatchdog()}}
+	// The package quorate has replaced Pacemaker, and has given its names to the unit and the tools of Quorate.
+	if units[0]["Id"] == quorateUnit {
+		o.Pacemaker, o.Corosync, o.Masked, o.Tools = false, o.SbdActive, true, true
+	}
 	own, marked, _ := readWatchdog(settingsFile) // a file that cannot be read blocks the move
 	o.Sbd = own.Sbd
 	o.Prepared = marked || units[3].running() || exists(filepath.Join(wantsDir, quorateUnit)) || exists(inCharge)

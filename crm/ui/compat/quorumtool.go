@@ -38,6 +38,10 @@ func quorumTool(stdio IO, args []string) int {
 		return f.fail(exitError, "order %q is none of a, i, n", order)
 	}
 	c, l, end, err := openNode()
+	if exitCode(err) == exitNotConnected {
+		fmt.Fprintln(stdio.Err, "Cannot initialize CMAP service") // pcs takes these words, and no others, for a node that is stopped
+		return exitNotConnected
+	}
 	if err != nil {
 		return f.failed(err)
 	}
