@@ -39,6 +39,9 @@ func FencingEvents(s *command.State, l *api.Local) (list []FencingEvent) {
 		list = append(list, e)
 	}
 	for _, r := range slices.Backward(s.Fencing) {
+		if r.CleanedUp {
+			continue
+		}
 		e := FencingEvent{Target: r.Target, Action: r.Op, By: r.By, Client: cmp.Or(r.Actor, fencingClient), Origin: r.By, Confirmed: r.Confirmed()}
 		e.end(time.UnixMilli(r.Ended), r.OK, r.Detail)
 		list = append(list, e)

@@ -216,6 +216,7 @@ func TestAccess_EachEntry(t *testing.T) {
 		command.KindAccessDrop:     {"security", command.Entry{AccessDrop: &command.AccessDrop{Of: "ann"}}},
 		command.KindConfirmDown:    {"fencer admin", command.Entry{ConfirmDown: &command.ConfirmDown{Node: "n1"}}},
 		command.KindConfirmStopped: {"fencer admin", command.Entry{ConfirmStopped: &command.ConfirmStopped{Resource: "web", Node: "n1"}}},
+		command.KindFencingCleanup: {"operator admin", command.Entry{FencingCleanup: &command.FencingCleanup{}}},
 		command.KindTickets:        {"admin", command.Entry{Tickets: []cib.TicketState{{ID: "t"}}}},
 		command.KindMemberRename:   {"admin", command.Entry{MemberRename: &command.MemberRename{Name: "n1", To: "n9"}}},
 		command.KindTakeover:       {"admin", command.Entry{Takeover: &command.TakeoverStep{Phase: command.PhaseRehearsing}}},

@@ -48,6 +48,7 @@ const (
 	KindConfirmStopped Kind = 81 // an administrator confirms that a resource does not run on a node
 	KindRecovery       Kind = 82 // a node has made itself the only voter
 	KindDivergence     Kind = 83 // a member has another history
+	KindFencingCleanup Kind = 84 // an administrator has seen the fencings that are over
 
 	KindTakeover Kind = 190 // a step of a move from or to Pacemaker
 
@@ -101,6 +102,7 @@ type Entry struct {
 	TicketUpdate *TicketUpdate     `cbor:"111,keyasint,omitempty" level:"4"` // goes with Tickets
 
 	ConfirmStopped *ConfirmStopped `cbor:"70,keyasint,omitempty" level:"4"`
+	FencingCleanup *FencingCleanup `cbor:"71,keyasint,omitempty" level:"4"`
 
 	Takeover *TakeoverStep `cbor:"190,keyasint,omitempty" level:"4"`
 

@@ -28,6 +28,22 @@ type FencingRecord struct {
 	Late bool `cbor:"13,keyasint,omitempty"`
 	// Evidence is kept of the newest fencings.
 	Evidence *Evidence `cbor:"14,keyasint,omitempty"`
+	// CleanedUp: Pacemaker's tools do not list it any more. It stays a record, and counts for decisions as before.
+	CleanedUp bool `cbor:"15,keyasint,omitempty" level:"4"`
+}
+
+// FencingCleanup marks the recorded fencings of a node as cleaned up.
+type FencingCleanup struct {
+	Node string `cbor:"1,keyasint,omitempty"` // "" = all
+}
+
+func (n *State) cleanUpFencings(node string) {
+	n.Fencing = slices.Clone(n.Fencing)
+	for i := range n.Fencing {
+		if f := &n.Fencing[i]; node == "" || strings.EqualFold(f.Target, node) {
+			f.CleanedUp = true
+		}
+	}
 }
 
 // ConfirmedDetail is the detail of a fencing that consists in an administrator's confirmation.
@@ -99,7 +115,7 @@ func (n *State) fencedLate(r *Result, timeMS int64) {
 	}
 	rec := n.Fencing[at]
 	rec.OK, rec.Late, rec.Device, rec.Detail, rec.Ended, rec.Index = true, true, r.Device, r.ExitReason, timeMS, n.Index
-	rec.Evidence = r.Evidence
+	rec.Evidence, rec.CleanedUp = r.Evidence, false
 	n.fencedAs(rec)
 }
 

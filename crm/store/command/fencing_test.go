@@ -142,6 +142,26 @@ func TestState_FencingFailures(t *testing.T) {
 	}
 }
 
+// A cleanup changes what the tools list, and neither the state before it nor what counts for decisions.
+func TestApply_FencingCleanup(t *testing.T) {
+	t.Parallel()
+	c := found(t, "alpha", "beta", "gamma")
+	for i, target := range []string{"beta", "gamma"} {
+		p := fencingOf(target, "alpha", 1+i)
+		c.dispatch(p)
+		c.result(p, 1)
+	}
+	before := c.s
+	c.must(&Entry{Kind: KindFencingCleanup, FencingCleanup: &FencingCleanup{Node: "Beta"}})
+	if f := c.s.Fencing; len(f) != 2 || !f[0].CleanedUp || f[1].CleanedUp || before.Fencing[0].CleanedUp {
+		t.Errorf("the records are %+v, and were %+v", f, before.Fencing)
+	}
+	c.must(&Entry{Kind: KindFencingCleanup, FencingCleanup: &FencingCleanup{}})
+	if !c.s.Fencing[1].CleanedUp || len(c.s.FencingFailures("gamma")) != 1 {
+		t.Errorf("after a cleanup of all the records are %+v", c.s.Fencing)
+	}
+}
+
 func TestApply_Unfencing(t *testing.T) {
 	t.Parallel()
 	c := found(t, "alpha", "beta")

@@ -248,6 +248,13 @@ var Kinds = []KindInfo{
 		audit: func(e *Entry, data map[string]any) {
 			data["raft"], data["diverged"] = e.Divergence.RaftID, e.Divergence.Diverged
 		}},
+	{Kind: KindFencingCleanup, Level: Level4, Name: "fencing-cleanup", Verb: acl.HistoryForget,
+		body: func(e *Entry) bool { return e.FencingCleanup != nil },
+		apply: func(n *State, e *Entry, _ *Outcome) error {
+			n.cleanUpFencings(e.FencingCleanup.Node)
+			return nil
+		},
+		audit: func(e *Entry, data map[string]any) { data["name"] = e.FencingCleanup.Node }},
 	{Kind: KindTakeover, Level: Level4, Name: "takeover", Verb: acl.MemberRemove, Overtakes: true,
 		needs: func(*State, *Entry) []acl.Need { return []acl.Need{{Verb: acl.MemberRemove}, {Verb: acl.ConfigWrite}} },
 		body:  func(e *Entry) bool { return e.Takeover != nil },

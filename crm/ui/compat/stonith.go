@@ -98,7 +98,7 @@ func stonithAdmin(stdio IO, args []string) int {
 		{long: "html-stylesheet", value: true, arg: "URI", help: "not served", set: noHTML},
 		{long: "html-title", value: true, arg: "TITLE", help: "not served", set: noHTML},
 		{short: 'n', long: "as-node-id", help: "accepted; a node is found by its name or its id", set: ignored},
-		{short: 'c', long: "cleanup", help: "with --history: refused unless it is empty; the history of fencing is part of the cluster's record", set: flag(&o.cleanup)},
+		{short: 'c', long: "cleanup", help: "with --history: leave out from now on what is over; \"crm fence history\" keeps it", set: flag(&o.cleanup)},
 	}, o.table()...))
 	switch {
 	case done:
@@ -300,11 +300,17 @@ func (o *stonithOptions) history(c *cluster) error {
 		return err
 	}
 	events = slices.DeleteFunc(events, func(e status.FencingEvent) bool { return o.argument != "*" && !strings.EqualFold(e.Target, o.argument) })
-	if o.cleanup && len(events) > 0 {
-		return coded(exitUnimplemented, "--cleanup is not served: the history of fencing is part of the cluster's record, and its oldest entries go by themselves")
+	if o.cleanup {
+		if events, err = o.cleanUp(c, events); err != nil {
+			return err
+		}
 	}
-	if o.xml != nil {
+	switch {
+	case o.xml != nil:
 		return o.historyXML(c, events)
+	case o.cleanup && !o.quiet:
+		o.printf("cleaning up fencing-history for node %s\n", o.argument)
+		return nil
 	}
 	if o.quiet || !o.f.io.verbose {
 		events = slices.DeleteFunc(events, func(e status.FencingEvent) bool { return e.State != status.FencingDone })
@@ -321,6 +327,19 @@ func (o *stonithOptions) history(c *cluster) error {
 		o.printf("%d %s found\n", len(events), map[bool]string{true: "event", false: "events"}[len(events) == 1])
 	}
 	return nil
+}
+
+// cleanUp has the tools leave out the fencings that are over from now on, and returns those that are not.
+func (o *stonithOptions) cleanUp(c *cluster, events []status.FencingEvent) ([]status.FencingEvent, error) {
+	left := slices.DeleteFunc(slices.Clone(events), func(e status.FencingEvent) bool { return e.State != status.FencingPending })
+	if len(left) == len(events) {
+		return left, nil
+	}
+	e := &command.Entry{Kind: command.KindFencingCleanup, FencingCleanup: &command.FencingCleanup{Node: strings.TrimPrefix(o.argument, "*")}}
+	if err := c.state.CheckLevel(e); err != nil {
+		return nil, &codeError{exitUnimplemented, err}
+	}
+	return left, c.propose(e)
 }
 
 // historyXML writes fencings, without --verbose the newest of each target, action and state.
