@@ -32,20 +32,6 @@ type FencingRecord struct {
 	CleanedUp bool `cbor:"15,keyasint,omitempty" level:"4"`
 }
 
-// FencingCleanup marks the recorded fencings of a node as cleaned up.
-type FencingCleanup struct {
-	Node string `cbor:"1,keyasint,omitempty"` // "" = all
-}
-
-func (n *State) cleanUpFencings(node string) {
-	n.Fencing = slices.Clone(n.Fencing)
-	for i := range n.Fencing {
-		if f := &n.Fencing[i]; node == "" || strings.EqualFold(f.Target, node) {
-			f.CleanedUp = true
-		}
-	}
-}
-
 // ConfirmedDetail is the detail of a fencing that consists in an administrator's confirmation.
 const ConfirmedDetail = "confirmed by an administrator"
 
