@@ -233,7 +233,9 @@ func (p *stepPair) compareCalls() []match {
 	}
 	theirs, ours := p.sequences(p.theirs), p.sequences(p.ours)
 	for subject, calls := range theirs {
-		theirs[subject] = withoutRepeatedAnnouncements(calls)
+		if text(calls) != text(ours[subject]) { // both may have repeated one, after the same failure
+			theirs[subject] = withoutRepeatedAnnouncements(calls)
+		}
 	}
 	var matches []match
 	unequal := map[string]bool{}

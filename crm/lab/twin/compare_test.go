@@ -83,6 +83,24 @@ func TestCompare_FindsEachKind(t *testing.T) {
 	}
 }
 
+// Quorate may repeat a notification where Pacemaker has, and nowhere else.
+func TestCompare_RepeatedNotifications(t *testing.T) {
+	t.Parallel()
+	notified := func(times int) Recording {
+		r := run()
+		for i := range times {
+			r[1].Calls = append(r[1].Calls, Call{Node: "n3", Resource: "db", Operation: "notify-pre-promote", Result: "0", Begin: 50 + 2*i, End: 51 + 2*i})
+		}
+		return r
+	}
+	for _, row := range []struct{ theirs, ours, differences int }{{2, 2, 0}, {2, 1, 0}, {1, 2, 1}, {2, 3, 1}} {
+		found := Compare(mustParse(t, failover), []Recording{notified(row.theirs)}, notified(row.ours)).Unexplained()
+		if len(found) != row.differences {
+			t.Errorf("%+v: Compare() finds %v", row, found)
+		}
+	}
+}
+
 func TestCompare_SeveralRunsOfPacemaker(t *testing.T) {
 	t.Parallel()
 	s, elsewhere, ours := mustParse(t, failover), run(), run()
