@@ -127,7 +127,7 @@ func metaOptions() []Option {
 		atLeast(0, Option{Name: "clone-max", Help: "Clones: number of instances. Default: number of nodes."}),
 		atLeast(0, Option{Name: "clone-node-max", Default: "1", Help: "Clones: largest number of instances on a node."}),
 		atLeast(0, Option{Name: "clone-min", Default: "0", Help: "Clones: number of instances that must run before what is ordered after the clone may."}),
-		{Name: "globally-unique", Type: TypeBoolean, Help: "Clones: whether each instance does something different. Default: true if clone-node-max is above 1."},
+		{Name: "globally-unique", Type: TypeBoolean, Help: "Clones: whether each instance does something different. Default: true if clone-node-max is above 1. Only for OCF and fence agents."},
 		{Name: "ordered", Type: TypeBoolean, Help: "Clones: whether instances start one after the other (default false). Groups: whether members do (default true)."},
 		{Name: "collocated", Type: TypeBoolean, Default: "true", Help: "Groups: whether members run on the same node. Deprecated."},
 		{Name: "interleave", Type: TypeBoolean, Default: "false", Help: "Clones: whether an instance waits only for the instance on its own node of a clone that it is ordered after."},

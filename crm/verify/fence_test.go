@@ -140,3 +140,14 @@ func TestAgents_Unfencing(t *testing.T) {
 		}
 	}
 }
+
+// With the name of a node that has a device of its own, the device of a removed node would switch off the wrong machine.
+func TestFenceHosts_OfARemovedNode(t *testing.T) {
+	t.Parallel()
+	const lost = "node n1\nprimitive f2 stonith:fence_x params pcmk_host_list=n2\n"
+	for more, want := range map[string]bool{"": true, "primitive f1 stonith:fence_x params pcmk_host_list=n1\n": false} {
+		if found := FenceHosts(document(t, lost+more)); len(found) != 1 || strings.Contains(found[0].String(), "did you mean") != want {
+			t.Errorf("with %q: %v", more, found)
+		}
+	}
+}

@@ -73,16 +73,16 @@ func FenceHosts(doc *cib.Document) []cib.Problem {
 		if len(d.Hosts) == 0 {
 			name = "pcmk_host_map"
 		}
-		if d.Check != fencing.CheckStatic || len(hosts) == 0 || slices.ContainsFunc(hosts, func(h string) bool {
-			return slices.ContainsFunc(nodes, func(n string) bool { return strings.EqualFold(n, h) })
-		}) {
+		if d.Check != fencing.CheckStatic || len(hosts) == 0 || slices.ContainsFunc(nodes, func(n string) bool { return lists(d, n) }) {
 			continue
 		}
 		hint := "the nodes are " + strings.Join(nodes[:min(len(nodes), 8)], ", ")
 		if bare := strings.Trim(hosts[0], "\"'`\u201c\u201d\u2018\u2019"); bare != hosts[0] {
 			hint = "the quotes are part of the value; " + hint
-		} else if near := cib.Nearest(hosts[0], nodes); near != "" {
+		} else if near := cib.Nearest(hosts[0], nodes); near != "" && !slices.ContainsFunc(devices, func(x fencing.Device) bool { return lists(&x, near) }) {
 			hint = fmt.Sprintf("did you mean %q? %s", near, hint)
+		} else { // the name of a node with a device of its own would have this one switch off the wrong machine
+			hint += "; if it is for a node that was removed, join that again or delete the device"
 		}
 		var pos cib.Pos
 		cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
@@ -94,6 +94,17 @@ func FenceHosts(doc *cib.Document) []cib.Problem {
 			"%s names no node of the cluster (%s): the device fences nobody", name, strings.Join(hosts[:min(len(hosts), 8)], " ")))
 	}
 	return out
+}
+
+// lists reports whether the list or the map of hosts of a device has the node.
+func lists(d *fencing.Device, node string) bool {
+	named := func(host string) bool { return strings.EqualFold(host, node) }
+	for _, p := range d.Ports {
+		if named(p.Node) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(d.Hosts, named)
 }
 
 // nodeNames are the names that a fence device may be asked for: members, remote nodes and guests.

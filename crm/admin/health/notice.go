@@ -149,6 +149,10 @@ func (o *Outlook) unclean(n *model.Node) notice {
 		out.What += fmt.Sprintf(", and fencing it (to switch it off for certain) has FAILED %sat %s by %s: %s", times(len(failures)), admin.Clock(time.UnixMilli(last.Ended)), last.By, last.Detail)
 		out.Does = fmt.Sprintf("It tries again and again. Until it succeeds, what may still run on %s starts nowhere else%s.", n.Name, elsewhere)
 		out.Do = fmt.Sprintf(vouch, n.Name)
+	case o.Local != nil && slices.ContainsFunc(o.Local.Fencings, func(f api.OwnFencing) bool { return f.Target == n.Name && !f.OK && !f.Ended.IsZero() }):
+		out.Level = levelAct
+		out.Does = fmt.Sprintf("It tries again and again to fence %s. Until it succeeds, what may still run there starts nowhere else%s.", n.Name, elsewhere)
+		out.Do = fmt.Sprintf("Repair the fence device. If you cannot, make sure that %s is off and run: crm cluster recover %[1]s", n.Name)
 	case !o.Quorate && (o.Local == nil || strings.Contains(o.Local.Waits, "crm cluster recover")):
 		out.Level = levelAct
 		out.Does = fmt.Sprintf("Without quorum it cannot fence %s, and what may still run there starts nowhere else%s.", n.Name, elsewhere)

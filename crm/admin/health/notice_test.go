@@ -52,6 +52,10 @@ func TestNotices(t *testing.T) {
 			gamma.Unclean, o.State.Fencing = true, nil
 			o.Local.Deferred = []api.Deferral{{Operation: "stonith", Node: "gamma", Reason: "no-fencer", Text: "no device"}}
 		}, levelAct, "clearstate", []string{"cannot fence gamma: no device", "crm node clearstate gamma"}},
+		{"one of two nodes fails to fence it", func(o *Outlook, gamma *model.Node) {
+			gamma.Unclean, o.Quorate, o.State.Fencing = true, false, nil
+			o.Local.Waits, o.Local.Fencings = "crm cluster recover gamma", []api.OwnFencing{{Target: "gamma", Ended: time.Unix(9, 0)}}
+		}, levelAct, "", []string{"tries again and again to fence gamma", "Repair the fence device", "crm cluster recover gamma"}},
 		{"without quorum", func(o *Outlook, gamma *model.Node) {
 			gamma.Unclean, o.Quorate, o.State.Fencing = true, false, nil
 			o.Local.Waits = "1 of 3; when you have seen for yourself that the missing nodes are off for good: crm cluster recover beta gamma"

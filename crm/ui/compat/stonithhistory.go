@@ -49,6 +49,9 @@ func (o *stonithOptions) history(c *cluster) error {
 // cleanUp has the tools leave out the fencings that are over from now on, and returns those that are not.
 func (o *stonithOptions) cleanUp(c *cluster, events []status.FencingEvent) ([]status.FencingEvent, error) {
 	left := slices.DeleteFunc(slices.Clone(events), func(e status.FencingEvent) bool { return e.State != status.FencingPending })
+	if _, unknown := findNode(c.doc, o.argument); unknown != nil && o.argument != "*" && len(events) == 0 {
+		o.warn("stonith_admin: warning: there is no node %s, and no fencing of one", o.argument)
+	}
 	if len(left) == len(events) {
 		return left, nil
 	}

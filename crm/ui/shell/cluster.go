@@ -35,7 +35,7 @@ func clusterLevel() *level {
 		{name: "status", json: true, help: "show this node's view: leader, quorum, members, links", run: (*Shell).cmdClusterStatus},
 		{name: "health", json: true, help: "check members, links, quorum, clocks, certificates and disk; the exit code says whether these are in order. It also prints the verdict on the whole cluster", run: (*Shell).cmdHealth},
 		{name: "remove", args: "NODE", example: "crm cluster remove gamma", help: "remove a node from the cluster for good", run: (*Shell).cmdRemove},
-		{name: "recover", args: "NODE ...", example: "crm cluster recover beta", help: "without quorum: continue without NODEs; name all that crm status waits for. You confirm that they are off", run: (*Shell).cmdRecover},
+		{name: "recover", args: "NODE ...", example: "crm cluster recover beta", help: "without quorum: continue without NODEs; name all that crm status waits for. You confirm that they are off. Nodes that could continue on their own are removed from the cluster", run: (*Shell).cmdRecover},
 		{name: "leave", help: "remove this node from the cluster and stop its daemon", run: (*Shell).cmdLeave},
 		{name: "wait_for_startup", aliases: []string{"wait-for-startup"}, args: "[SECONDS]", example: "crm cluster wait_for_startup 120", help: "wait until the cluster answers and has quorum", run: (*Shell).cmdWaitStartup},
 		{name: "name", help: "print the name of the cluster", run: (*Shell).cmdClusterName},
@@ -474,7 +474,7 @@ func (s *Shell) cmdRecover(c *call) error {
 		return err
 	}
 	names := strings.Join(c.args, ", ")
-	if !s.sure(fmt.Sprintf("Is each of these really off: %s? What only they know is lost, and their resources start here at once", names)) {
+	if !s.sure(fmt.Sprintf("Is each of these really off: %s? What only they know is lost, their resources start here at once, and they may have to join again with a token", names)) {
 		return nil
 	}
 	removed, err := member.Recover(c.ctx, cl, c.args)
