@@ -31,10 +31,10 @@ build: ## bin/quorated, bin/crm and the compatibility names
 
 CROSS ?= arm64 arm ppc64le s390x 386
 
-cross: ## compile the programs for the processors in CROSS, into bin/linux-ARCH/
+cross: ## compile the programs for the processors in CROSS, into bin/linux-ARCH/; CROSS_FLAGS go to the compiler
 	@for arch in $(CROSS); do \
 	    echo "linux/$$arch"; \
-	    GOARCH=$$arch $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/linux-$$arch/ ./cmd/... || exit 1; \
+	    GOARCH=$$arch $(GO) build -trimpath $(CROSS_FLAGS) -ldflags '$(LDFLAGS)' -o bin/linux-$$arch/ ./cmd/... || exit 1; \
 	done
 
 demo: build ## three nodes on loopback, a failover to watch (no root, under a minute); KEEP=1 leaves it running
