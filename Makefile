@@ -96,7 +96,7 @@ test-machines: ## the packages on emulated machines with DRBD, NFS, LVM and watc
 	@GO='$(GO)' .ci/machines/run.py $(CASES)
 
 # Released versions: each stays upgradable for good. Add the commit, and run .ci/release-state COMMIT.
-RELEASES = e06aad3 f22d065
+RELEASES = e06aad3 f22d065 64629e7a
 
 test-web: build ## the page of "crm web" in a real Chromium, with three daemons on loopback; SHOTS=DIR leaves screenshots there
 	@SHOTS='$(SHOTS)' GO='$(GO)' sh .ci/web

@@ -23,7 +23,7 @@ func TestReleases_OpenWhole(t *testing.T) {
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("no state folders of releases: %v", err)
 	}
-	levels := map[string]uint32{"e06aad3": command.Level1, "f22d065": command.Level3}
+	levels := map[string]uint32{"e06aad3": command.Level1, "f22d065": command.Level3, "64629e7a": command.Level4}
 	for _, archive := range archives {
 		t.Run(filepath.Base(archive), func(t *testing.T) {
 			m := newMachine(t)

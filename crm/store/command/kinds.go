@@ -19,10 +19,11 @@ const (
 	Level1 uint32 = 1 // the first release
 	Level2 uint32 = 2
 	Level3 uint32 = 3 // the second release
-	Level4 uint32 = 4
+	Level4 uint32 = 4 // the third release
+	Level5 uint32 = 5
 
 	// FeatureLevel is the newest level that this build can run.
-	FeatureLevel = Level4
+	FeatureLevel = Level5
 )
 
 // KindInfo is all that is to be said of a kind of entries in one place: a new kind is a constant, a body in Entry, and a
