@@ -27,7 +27,7 @@ build: ## bin/quorated, bin/crm and the compatibility names
 	@mkdir -p bin
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 	@for n in $(COMPAT); do ln -sf crm bin/$$n; done
-	@bin/crm --manuals bin/man && cp docs/dist/quorated.8 bin/man/
+	@bin/crm --manuals bin/man && cp cmd/packaging/quorated.8 bin/man/
 
 CROSS ?= arm64 arm ppc64le s390x 386
 
@@ -168,10 +168,10 @@ bench-policy: ## the policy engine's table of docs/performance.md, on one core
 
 # Both work after "make build" without Go, so also by sudo.
 install: ## after "make build"; DESTDIR, PREFIX, SYSCONFDIR and COMPAT_DIR are honoured
-	@DESTDIR='$(DESTDIR)' PREFIX='$(PREFIX)' SYSCONFDIR='$(SYSCONFDIR)' COMPAT_DIR='$(COMPAT_DIR)' sh docs/dist/install.sh install
+	@DESTDIR='$(DESTDIR)' PREFIX='$(PREFIX)' SYSCONFDIR='$(SYSCONFDIR)' COMPAT_DIR='$(COMPAT_DIR)' sh cmd/packaging/install.sh install
 
 uninstall: ## remove what "make install" put there, with the same settings; keys and state stay
-	@DESTDIR='$(DESTDIR)' PREFIX='$(PREFIX)' SYSCONFDIR='$(SYSCONFDIR)' COMPAT_DIR='$(COMPAT_DIR)' sh docs/dist/install.sh uninstall
+	@DESTDIR='$(DESTDIR)' PREFIX='$(PREFIX)' SYSCONFDIR='$(SYSCONFDIR)' COMPAT_DIR='$(COMPAT_DIR)' sh cmd/packaging/install.sh uninstall
 
 DIST_ARCHS ?= $(filter-out $(shell $(GO) env GOARCH),arm64)
 

@@ -26,7 +26,7 @@ func TestInstall_BesideCrmsh(t *testing.T) {
 	for _, name := range []string{"quorated", "crm", "quorate-web"} {
 		write(filepath.Join(top, "bin", name), "github.com/quorate/quorate")
 	}
-	for _, name := range []string{"docs", "examples", "README.md", "LICENSE"} {
+	for _, name := range []string{"cmd", "docs", "examples", "README.md", "LICENSE"} {
 		if err := os.Symlink(filepath.Join(repo, name), filepath.Join(top, name)); err != nil {
 			t.Fatal(err)
 		}
@@ -41,7 +41,7 @@ func TestInstall_BesideCrmsh(t *testing.T) {
 		verb      string
 		installed bool
 	}{{"install", true}, {"install", true}, {"uninstall", false}} {
-		cmd := exec.Command("sh", filepath.Join(top, "docs/dist/install.sh"), step.verb)
+		cmd := exec.Command("sh", filepath.Join(top, "cmd/packaging/install.sh"), step.verb)
 		cmd.Env = append(os.Environ(), "DESTDIR="+dest, "PREFIX=/usr", "SYSCONFDIR=/etc", "COMPAT_DIR=/usr/lib/quorate/bin")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", step.verb, err, out)

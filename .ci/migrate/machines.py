@@ -240,7 +240,7 @@ class Lab:
         # Without an address of its own a bridge takes that of a port, and ping fails for a minute when that machine is lost.
         run("ip", "-batch", "-", stdin="link add lan address 02:77:00:00:00:fe type bridge\naddr add 10.77.0.254/24 dev lan\nlink set lan up\n")
         key = root / "etc/ssh/ssh_host_ed25519_key"  # a pair of keys that is at hand
-        run("sh", TOP / "docs/dist/install.sh", "install",
+        run("sh", TOP / "cmd/packaging/install.sh", "install",
             env={**os.environ, "DESTDIR": str(folder / "installed"), "COMPAT_DIR": "/usr/lib/quorate/bin"})
         if setup.fencing == "disk":
             self.make_disk()

@@ -353,7 +353,7 @@ group site ip store web meta resource-stickiness=100
 
     def disks(self, lab):
         os.makedirs(f"{lab.dir}/common/units")
-        shutil.copy(f"{HERE}/../../docs/dist/quorated.service", f"{lab.dir}/common/units")
+        shutil.copy(f"{HERE}/../../cmd/packaging/quorated.service", f"{lab.dir}/common/units")
         with open(f"{lab.dir}/common/note", "w") as f:
             f.write('#!/bin/bash\nprintf "%s %s %s %s %s\\n" "$EPOCHREALTIME" "$(hostname)" "$@" >>/lab/ledger\n')
         os.chmod(f"{lab.dir}/common/note", 0o755)

@@ -173,7 +173,7 @@ def metrics_unit(folder: str) -> None:
     try:
         os.mkdir(f"{folder}/common/units")
         for unit in ("quorated", "quorate-metrics"):
-            shutil.copy(f"{TOP}/docs/dist/{unit}.service", f"{folder}/common/units")
+            shutil.copy(f"{TOP}/cmd/packaging/{unit}.service", f"{folder}/common/units")
         shutil.copy(f"{TOP}/bin/quorate-web", f"{folder}/disks/n1/usr/libexec/quorate")
         with open(f"{folder}/common/prepare", "w") as f:
             f.write("#!/bin/sh -e\ngroupadd --system --force quorate-read\nln -sf pts/ptmx /dev/ptmx\n")  # PrivateDevices copies it

@@ -92,7 +92,7 @@ func TestSudoers(t *testing.T) {
 	if err != nil {
 		t.Skip("skipped: visudo is not installed")
 	}
-	if out, err := exec.Command(visudo, "-c", "-f", "../../docs/dist/sudoers").CombinedOutput(); err != nil {
+	if out, err := exec.Command(visudo, "-c", "-f", "../../cmd/packaging/sudoers").CombinedOutput(); err != nil {
 		t.Errorf("visudo: %v: %s", err, out)
 	}
 }

@@ -20,7 +20,7 @@ const (
 	crmPackage = "github.com/quorate/quorate/cmd/crm"
 )
 
-// installedTools is where an installation has the tools that agents call (docs/dist/install.sh).
+// installedTools is where an installation has the tools that agents call (cmd/packaging/install.sh).
 func installedTools() string {
 	if dir := filepath.Join(filepath.Dir(programDir()), "libexec", "quorate"); hasTools(dir) {
 		return dir

@@ -12,7 +12,7 @@ import (
 
 // DRBD's handlers, some agents, and scripts call the tools in /usr/sbin, and must reach the manager in charge. So a move
 // puts Pacemaker's tools aside and makes their names links through one further link, which a handover switches at once.
-// docs/dist/postinstall-tools.sh and preremove.sh know these paths, too.
+// cmd/packaging/postinstall-tools.sh and preremove.sh know these paths, too.
 const (
 	asideDir = "/usr/lib/quorate/pacemaker"
 	// inCharge leads to asideDir, or to Quorate's tools.

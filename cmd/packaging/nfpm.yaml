@@ -15,10 +15,10 @@ contents:
   - src: "@STAGE@/quorate/"
     dst: /
     type: tree
-  - src: docs/dist/unit-names.sh
+  - src: cmd/packaging/unit-names.sh
     dst: /usr/share/quorate/unit-names
     file_info: {mode: 0755}
-  - src: docs/dist/quorate-pcs.service
+  - src: cmd/packaging/quorate-pcs.service
     dst: /usr/lib/systemd/system/quorate-pcs.service
     file_info: {mode: 0644}
   - src: ../quorate-pcs.service
@@ -39,8 +39,8 @@ overrides:
     provides: ["pacemaker = @PACEMAKER@", "pacemaker-cli = @PACEMAKER@", "corosync = 3.1.7"]
     conflicts: [corosync, crmsh, pacemaker, pacemaker-cli]
 scripts:
-  postinstall: docs/dist/postinstall-tools.sh
-  preremove: docs/dist/preremove-tools.sh
+  postinstall: cmd/packaging/postinstall-tools.sh
+  preremove: cmd/packaging/preremove-tools.sh
 rpm:
   scripts:
-    posttrans: docs/dist/posttrans-tools.sh
+    posttrans: cmd/packaging/posttrans-tools.sh

@@ -93,19 +93,19 @@ install_all() {
     for name in quorated quorate-metrics quorate-migrate; do
         unit=$(mktemp)
         sed -e "s|/usr/sbin/|$PREFIX/sbin/|g" -e "s|/usr/share/|$PREFIX/share/|g" -e "s|/usr/libexec/|$PREFIX/libexec/|g" \
-            "$top/docs/dist/$name.service" > "$unit"
+            "$top/cmd/packaging/$name.service" > "$unit"
         install -D -m 0644 "$unit" "$DESTDIR$PREFIX/lib/systemd/system/$name.service"
         rm -f "$unit"
         echo "$PREFIX/lib/systemd/system/$name.service" >> "$list"
     done
-    put 0644 docs/dist/libpod.conf "$PREFIX/lib/systemd/system/libpod-.scope.d/quorate.conf"
-    put 0644 docs/dist/sysusers.conf "$PREFIX/lib/sysusers.d/quorate.conf"
-    put 0644 docs/dist/tmpfiles.conf "$PREFIX/lib/tmpfiles.d/quorate.conf"
-    put_beside 0644 docs/dist/crm.bash "$PREFIX/share/bash-completion/completions/crm" "$share/crm.bash"
-    put_beside 0644 docs/dist/crm.zsh "$PREFIX/share/zsh/site-functions/_crm" "$share/crm.zsh"
+    put 0644 cmd/packaging/libpod.conf "$PREFIX/lib/systemd/system/libpod-.scope.d/quorate.conf"
+    put 0644 cmd/packaging/sysusers.conf "$PREFIX/lib/sysusers.d/quorate.conf"
+    put 0644 cmd/packaging/tmpfiles.conf "$PREFIX/lib/tmpfiles.d/quorate.conf"
+    put_beside 0644 cmd/packaging/crm.bash "$PREFIX/share/bash-completion/completions/crm" "$share/crm.bash"
+    put_beside 0644 cmd/packaging/crm.zsh "$PREFIX/share/zsh/site-functions/_crm" "$share/crm.zsh"
     # Below /usr, Debian's zsh looks here alone.
-    put_beside 0644 docs/dist/crm.zsh "$PREFIX/share/zsh/vendor-completions/_crm" "$share/crm.zsh"
-    put_beside 0644 docs/dist/crm.fish "$PREFIX/share/fish/vendor_completions.d/crm.fish" "$share/crm.fish"
+    put_beside 0644 cmd/packaging/crm.zsh "$PREFIX/share/zsh/vendor-completions/_crm" "$share/crm.zsh"
+    put_beside 0644 cmd/packaging/crm.fish "$PREFIX/share/fish/vendor_completions.d/crm.fish" "$share/crm.fish"
     for f in examples/alerts/*; do put 0755 "$f" "$share/alerts/$(basename "$f")"; done
     for dir in audit backup constraints containers lvm monitoring nfs-drbd postgresql two-nodes two-sites virtual-machine web-server; do
         for f in "examples/$dir"/*; do put 0644 "$f" "$PREFIX/share/doc/quorate/$f"; done

@@ -27,5 +27,5 @@ overrides:
 deb:
   breaks: ["quorate (<< @DEB_VERSION@)"]
 scripts:
-  postinstall: docs/dist/postinstall.sh
-  preremove: docs/dist/preremove.sh
+  postinstall: cmd/packaging/postinstall.sh
+  preremove: cmd/packaging/preremove.sh
