@@ -143,7 +143,7 @@ vuln: ## known vulnerabilities in what go.mod pins; VULNDB=latest, a folder or a
 	@GO='$(GO)' VULNDB='$(VULNDB)' sh .ci/vuln
 
 race: ## the race detector over the packages with goroutines (needs a C compiler)
-	CGO_ENABLED=1 $(GO) test -race ./transport/... ./agents/... ./crm/store/... ./crm/api/... ./crm/daemon/... ./crm/audit/...
+	CGO_ENABLED=1 $(GO) test -race ./transport/... ./agents/... ./crm/store/... ./crm/api/... ./crm/server/... ./crm/daemon/... ./crm/audit/...
 
 # Not in .ci/run: what chance finds must not decide whether a commit passes. The gate runs the seeds and all that was found.
 fuzz: ## every fuzz target for FUZZTIME (default 10s) each

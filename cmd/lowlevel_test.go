@@ -9,7 +9,7 @@ import (
 // kernelInterfaces are the packages that may import unsafe, with what they hand to the kernel by it.
 var kernelInterfaces = map[string]string{
 	"agents/sandbox": "the program of a seccomp filter",
-	"crm/api/server": "the buffer of SO_PEERGROUPS",
+	"crm/server":     "the buffer of SO_PEERGROUPS",
 	"fencing/disk":   "buffers that are aligned for O_DIRECT",
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/server"
 )
 
 // directory answers what agents this machine has and what they say of themselves.

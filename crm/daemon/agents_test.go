@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/server"
 )
 
 // fewAgents is a machine with one OCF agent, one fence agent that is broken, and no systemd.

@@ -10,10 +10,10 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node/alert"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 )
 

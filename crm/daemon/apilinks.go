@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/acl"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 )
 

@@ -27,9 +27,9 @@ import (
 	"github.com/quorate/quorate/agents/runner"
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/acl/accounts"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/node"
+	"github.com/quorate/quorate/crm/server"
 )
 
 // ConfigError is an error that starting again would not help: the process ends for good with it.

@@ -23,12 +23,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/node/controller"
+	"github.com/quorate/quorate/crm/server"
 )
 
 // Bounds of what is kept of decisions.

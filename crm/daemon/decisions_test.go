@@ -16,10 +16,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/server"
 )
 
 const decisionCIB = `<cib have-quorum="1" validate-with="pacemaker-3.9"><configuration>

@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/membership"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/agents/runner"
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )

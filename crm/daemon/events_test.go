@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 )
 

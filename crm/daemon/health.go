@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/daemon/authority"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/transport/keyring"
 )
 

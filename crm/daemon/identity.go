@@ -20,11 +20,11 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit/anomaly"
 	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/crm/store/replica"

@@ -16,10 +16,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/quorate/quorate/agents/subprocess"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/audit/integrity"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 )
 

@@ -14,12 +14,12 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/runner"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/node/alert"
 	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/crm/store/replica"

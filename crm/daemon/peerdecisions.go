@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/daemon/peer"
+	"github.com/quorate/quorate/crm/server"
 )
 
 // decisions lists what this node and all members that can be reached decided, newest first, at most most of them.

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/raftlog"
 	"github.com/quorate/quorate/transport"
 )

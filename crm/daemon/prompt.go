@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/node/attribute"
 	"github.com/quorate/quorate/crm/node/timing"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
 )

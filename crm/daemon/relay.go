@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents/runner"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/daemon/peer"
 	"github.com/quorate/quorate/crm/daemon/remotewire"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/node/remote"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )

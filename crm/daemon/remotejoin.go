@@ -17,9 +17,9 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/daemon/remotewire"
 	"github.com/quorate/quorate/crm/node/remote"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/transport/keyring"
 )

@@ -20,10 +20,10 @@ import (
 
 	"github.com/quorate/quorate/agents/runner"
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/fencing/watchdog"
 	"github.com/quorate/quorate/membership"

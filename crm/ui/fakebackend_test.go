@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 )

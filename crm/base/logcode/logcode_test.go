@@ -13,7 +13,7 @@ import (
 // TestLogCodes finds each warning and error in the daemon's source: by a logger, by a note of crm/node, or by the watchdog's keeper.
 func TestLogCodes(t *testing.T) {
 	found := 0
-	for _, dir := range []string{"crm/daemon", "crm/node", "crm/api/server", "agents/runner", "fencing/watchdog"} {
+	for _, dir := range []string{"crm/daemon", "crm/node", "crm/server", "agents/runner", "fencing/watchdog"} {
 		files, _ := filepath.Glob(filepath.Join("..", "..", "..", dir, "*.go"))
 		for _, name := range files {
 			if strings.HasSuffix(name, "_test.go") {

@@ -25,8 +25,8 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/node/remote"
+	"github.com/quorate/quorate/crm/server"
 )
 
 // Limits of one message in bytes. A member sends whole states to the tools, and trusts a remote node with little.

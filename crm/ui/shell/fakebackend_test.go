@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 )

@@ -18,9 +18,9 @@ import (
 	"github.com/quorate/quorate/crm/admin/member"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
-	"github.com/quorate/quorate/crm/api/server"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/server"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/transport/keyring/tokentext"
 )
