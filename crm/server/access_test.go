@@ -219,6 +219,7 @@ func TestAccess_EachEntry(t *testing.T) {
 		command.KindFencingCleanup: {"operator admin", command.Entry{FencingCleanup: &command.FencingCleanup{}}},
 		command.KindTickets:        {"admin", command.Entry{Tickets: []cib.TicketState{{ID: "t"}}}},
 		command.KindMemberRename:   {"admin", command.Entry{MemberRename: &command.MemberRename{Name: "n1", To: "n9"}}},
+		command.KindTieBreaker:     {"admin", command.Entry{TieBreaker: &command.TieBreakerChange{}}},
 		command.KindTakeover:       {"admin", command.Entry{Takeover: &command.TakeoverStep{Phase: command.PhaseRehearsing}}},
 		command.KindAdminEpoch:     {"admin", command.Entry{AdminEpoch: 1}},
 		command.KindFeature:        {"admin", command.Entry{Feature: 9}},

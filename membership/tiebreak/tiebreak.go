@@ -5,11 +5,37 @@
 // the packages below it.
 package tiebreak
 
+import (
+	"strconv"
+	"strings"
+	"time"
+)
+
 // Key names one claim.
 type Key struct {
 	Cluster string // the cluster's id
 	Lineage string // which history of that cluster the round belongs to
-	Round   uint64
+	// Round must grow over the whole life of the cluster, from one lineage to the next too: a store may forget a claim when
+	// there is one for a later round. See Superseded.
+	Round uint64
+	// Trial says that the claim is one of a test. Those are kept apart, with rounds of their own.
+	Trial bool
+}
+
+// Timeout is the time within which each Request gets its Answer.
+const Timeout = 2 * time.Second
+
+const supersededPrefix = "superseded:"
+
+// Superseded is the holder with which a store may answer when it has a claim for a later round, or for the same round
+// in another lineage; newest is the round of that claim. Nobody can claim with such a holder.
+func Superseded(newest uint64) string { return supersededPrefix + strconv.FormatUint(newest, 10) }
+
+// IsSuperseded reports whether Superseded made the holder, and for which round.
+func IsSuperseded(holder string) (newest uint64, is bool) {
+	text, is := strings.CutPrefix(holder, supersededPrefix)
+	newest, _ = strconv.ParseUint(text, 10, 64)
+	return newest, is
 }
 
 // Request asks the tie-breaker to write Holder under Key, unless something stands there already.

@@ -50,6 +50,8 @@ const (
 	KindDivergence     Kind = 83 // a member has another history
 	KindFencingCleanup Kind = 84 // an administrator has seen the fencings that are over
 
+	KindTieBreaker Kind = 120 // sets or removes the tie-breaker
+
 	KindTakeover Kind = 190 // a step of a move from or to Pacemaker
 
 	KindConnections Kind = 210 // what a member says of its connections to remote nodes
@@ -103,6 +105,8 @@ type Entry struct {
 
 	ConfirmStopped *ConfirmStopped `cbor:"70,keyasint,omitempty" level:"4"`
 	FencingCleanup *FencingCleanup `cbor:"71,keyasint,omitempty" level:"4"`
+
+	TieBreaker *TieBreakerChange `cbor:"120,keyasint,omitempty" level:"5"`
 
 	Takeover *TakeoverStep `cbor:"190,keyasint,omitempty" level:"4"`
 

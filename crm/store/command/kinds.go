@@ -256,6 +256,11 @@ var Kinds = []KindInfo{
 			return nil
 		},
 		audit: func(e *Entry, data map[string]any) { data["name"] = e.FencingCleanup.Node }},
+	{Kind: KindTieBreaker, Level: Level5, Name: "tie-breaker", Verb: acl.ClusterRecover,
+		needs: func(_ *State, e *Entry) []acl.Need { return TieBreakerNeeds(e.TieBreaker.Settings) },
+		body:  func(e *Entry) bool { return e.TieBreaker != nil },
+		apply: func(n *State, e *Entry, _ *Outcome) error { return n.setTieBreaker(e.TieBreaker) },
+		audit: func(e *Entry, data map[string]any) { data["name"] = e.TieBreaker.Settings.String() }},
 	{Kind: KindTakeover, Level: Level4, Name: "takeover", Verb: acl.MemberRemove, Overtakes: true,
 		needs: func(*State, *Entry) []acl.Need { return []acl.Need{{Verb: acl.MemberRemove}, {Verb: acl.ConfigWrite}} },
 		body:  func(e *Entry) bool { return e.Takeover != nil },

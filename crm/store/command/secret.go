@@ -94,6 +94,9 @@ func (n *State) secretSet(in Secret, actor string, timeMS int64, out *Outcome) e
 	}
 	switch {
 	case i >= 0:
+		if err := n.keepTieBreakerSecret(in.Name); err != nil && (len(in.Check) == 0 || !bytes.Equal(in.Check, list[i].Check) || !in.All) {
+			return err
+		}
 		if n.Feature >= Level2 && (len(in.Check) == 0 || !bytes.Equal(in.Check, list[i].Check)) {
 			n.secretChanged(in.Name, out)
 		}
@@ -147,6 +150,9 @@ func (n *State) secretDrop(name string) error {
 	i := slices.IndexFunc(n.Secrets, func(x Secret) bool { return x.Name == name })
 	if i < 0 {
 		return fmt.Errorf("no secret is called %q", name)
+	}
+	if err := n.keepTieBreakerSecret(name); err != nil {
+		return err
 	}
 	n.Secrets = slices.Delete(slices.Clone(n.Secrets), i, i+1)
 	return nil

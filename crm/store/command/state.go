@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 // Bounds of what the State keeps.
@@ -101,6 +102,9 @@ type State struct {
 	// Untried are the definitions that have not started anywhere yet, and Removed those that are gone. Both are sorted by resource.
 	Untried []Untried `cbor:"101,keyasint,omitempty" level:"4"`
 	Removed []Removed `cbor:"102,keyasint,omitempty" level:"4"`
+
+	// TieBreaker decides which of two voters continues after a split; nil = there is none.
+	TieBreaker *tiebreak.Settings `cbor:"120,keyasint,omitempty" level:"5"`
 
 	// ReservedIDs are the node ids that the first configuration gives to nodes which have not joined yet, by name.
 	ReservedIDs map[string]uint16 `cbor:"190,keyasint,omitempty" level:"4"`
