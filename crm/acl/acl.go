@@ -101,6 +101,8 @@ type Policy struct {
 	// Literal judges a change by the objects that it names alone, as all nodes must do below feature level 4 when they
 	// apply it. Otherwise its effects count, too: see effects.go.
 	Literal bool
+	// LiteralBundles leaves out what bundles give their containers, as all nodes must do below feature level 5.
+	LiteralBundles bool
 	// Private tells which parameters agents take for passwords; nil = their names alone tell. Nodes that apply a change
 	// leave it nil, since their agents may differ.
 	Private cib.Private

@@ -16,6 +16,7 @@ type effects struct {
 	before, after *effective
 	sealed        map[string]bool // see Difference
 	private       cib.Private
+	bundles       bool // what bundles give their containers counts
 
 	open  map[string][]Object // see openSecrets; nil until it is needed
 	needs []explained
@@ -50,7 +51,7 @@ func (p *Policy) judgeEffects(id Identity, grants []Grant, d *Difference, after 
 	if problem := cmp.Or(cib.CheckSize(after), cib.CheckSize(d.Before)); problem != nil {
 		return &DeniedError{Identity: id, Verb: ConfigWrite, Detail: problem.String()}
 	}
-	x := effects{before: newEffective(d.Before), after: newEffective(after), sealed: d.Sealed, private: p.Private}
+	x := effects{before: newEffective(d.Before), after: newEffective(after), sealed: d.Sealed, private: p.Private, bundles: !p.LiteralBundles}
 	x.objects()
 	x.resources()
 	x.constraints()
@@ -180,6 +181,7 @@ func (x *effects) resource(id string) {
 		x.need(ConfigWrite, nil, "an unknown element of "+id+" can mean anything once it is read from XML")
 	}
 	x.operations(was, is)
+	x.bundle(was, is)
 	x.secrets(id)
 }
 
@@ -259,9 +261,17 @@ type delivery struct {
 }
 
 // deliveries lists what the agent of a resource is given, by the resource, its template and what it is part of.
-func (e *effective) deliveries(id string) (list []delivery) {
+func (x *effects) deliveries(e *effective, id string) (list []delivery) {
 	r := e.own(id)
 	agent := r.Class + ":" + r.Provider + ":" + r.Type
+	if x.bundles {
+		if parent := e.parents[id]; parent != nil {
+			agent += containerOf(parent.Bundle)
+		}
+		for _, t := range bundleTexts(r.Bundle) {
+			list = append(list, delivery{agent: containerOf(r.Bundle), name: t.name, value: t.value})
+		}
+	}
 	add := func(prefix string, s settings) {
 		for _, name := range slices.Sorted(maps.Keys(s)) {
 			for _, c := range s[name] {
@@ -288,10 +298,10 @@ func (e *effective) deliveries(id string) (list []delivery) {
 // for the parameter password is not for the one that names a file.
 func (x *effects) secrets(id string) {
 	had := map[delivery]bool{}
-	for _, d := range x.before.deliveries(id) {
+	for _, d := range x.deliveries(x.before, id) {
 		had[d] = true
 	}
-	for _, d := range x.after.deliveries(id) {
+	for _, d := range x.deliveries(x.after, id) {
 		if had[d] {
 			continue
 		}

@@ -38,7 +38,7 @@ const teams = `<cib validate-with="pacemaker-3.9"><configuration>
 <rsc_defaults><meta_attributes id="rd">{default}</meta_attributes></rsc_defaults><op_defaults><meta_attributes id="od">{op default}</meta_attributes></op_defaults>
 </configuration></cib>`
 
-const teamRoles = `role web allow admin on:web-* allow config:write on:con* allow agent:configure on:ocf:heartbeat:Dummy allow agent:configure on:template:* allow agent:configure on:backup:web-*
+const teamRoles = `role web allow admin on:web-* allow config:write on:con* allow agent:configure on:ocf:heartbeat:Dummy allow agent:configure on:template:* allow agent:configure on:backup:web-* allow agent:configure on:container:podman allow agent:configure on:mount:/srv/web/*
 role wider allow fence:request allow node:standby allow secret:refer allow agent:configure
 role stopper allow resource:stop on:web-*
 role starter allow resource:start on:web-*

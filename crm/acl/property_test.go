@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -78,9 +79,67 @@ func (x *tamperer) sets(list *[]cib.AttributeSet, options ...string) {
 	*list = append(*list, s)
 }
 
+// box is a bundle of the user's, whose primitive has a secret.
+const box = `<bundle id="web-box"><podman image="web"/><network control-port="3121"/>
+<primitive id="web-in" class="ocf" provider="heartbeat" type="Dummy"><instance_attributes id="web-in-p"><nvpair id="web-in-pw" name="password" value="ref:store:box"/></instance_attributes></primitive></bundle>
+<bundle id="web-bare"><podman image="web"/><network/></bundle>`
+
+// bundle writes one of the texts that reach the container engine or the agents beside it.
+func (x *tamperer) bundle() {
+	id := x.pick("web-box", "web-bare")
+	b := x.c.Resources[slices.IndexFunc(x.c.Resources, func(r *cib.Resource) bool { return r.ID == id })].Bundle
+	text := func(usual ...string) string {
+		if x.IntN(2) == 0 {
+			return x.pick(usual...)
+		}
+		return x.pick("ref:store:db", "ref:file:/etc/keys", usual[0]+" -v /etc:/host", usual[0]+"\t--env-host", "--env-file=/etc/keys", "/etc", "/srv/web/../../etc", "dir:/etc")
+	}
+	set := func(list *[]cib.Attr, name, value string) {
+		*list = append(slices.DeleteFunc(*list, func(a cib.Attr) bool { return a.Name == name }), cib.Attr{Name: name, Value: value})
+	}
+	switch x.IntN(6) {
+	case 0:
+		set(&b.Attributes, "image", text("web", "registry.example/web:2"))
+	case 1:
+		set(&b.Attributes, x.pick("run-command", "network", "options"), text("host"))
+	case 2:
+		set(&b.Network, x.pick("ip-range-start", "host-interface", "host-netmask", "control-port"), text("192.0.2.1", "24"))
+	case 3:
+		b.Ports = append(b.Ports, cib.PortMapping{ID: x.id(), Port: text("80"), InternalPort: text("8080")})
+	default:
+		m := cib.StorageMapping{ID: x.id(), SourceDir: text("/srv/web/a"), TargetDir: text("/data"), Options: text("ro")}
+		if x.IntN(2) == 0 {
+			m.SourceDir, m.SourceDirRoot = "", m.SourceDir
+		}
+		b.HasStorage, b.Storage = true, append(b.Storage, m)
+	}
+}
+
+// fromHost reads the command line of a container as the engine does, and lists what reaches outside of the user's own folder.
+func fromHost(params map[string]string) (list []string) {
+	words := strings.Fields(params["run_opts"] + " " + params["image"])
+	for i := 0; i < len(words); i++ {
+		switch word := words[i]; {
+		case word == "-v":
+			i++
+			if source, _, _ := strings.Cut(words[i], ":"); !strings.HasPrefix(path.Clean(source), "/srv/web/") {
+				list = append(list, source)
+			}
+		case word == "-e" || word == "-p" || word == "-h":
+			i++
+		case strings.HasPrefix(word, "--net=") || strings.HasPrefix(word, "--add-host="):
+		case strings.HasPrefix(word, "-") || strings.HasPrefix(word, "/") || strings.HasPrefix(word, "dir:"):
+			list = append(list, word)
+		}
+	}
+	return list
+}
+
 func (x *tamperer) change() {
 	r := x.resource()
-	switch x.IntN(9) {
+	switch x.IntN(12) {
+	case 9, 10, 11:
+		x.bundle()
 	case 0, 1:
 		x.sets(&r.Params, "state=/x", "state=ref:store:db", "state=ref:store:web", "host=b", "trace_dir=/etc", "host=#default")
 	case 2, 3:
@@ -151,6 +210,12 @@ func outcome(t *testing.T, doc *cib.Document) (facts map[string]bool, settled *c
 				say(r.ID, "gets", name, value)
 			}
 		}
+		for _, what := range fromHost(params) {
+			say(r.ID, "gets from the host", what)
+		}
+		if r.Replica != nil && r.Replica.Inner == r {
+			say(r.ID, "gives its secret to", r.Replica.Bundle.Bundle.Image)
+		}
 		for _, op := range r.Ops {
 			if p := values.OnFail(c, r, op.Name, op.IntervalMS, values.OpMeta(c, r, op.Name, op.IntervalMS, op)); p >= values.PolicyStandby {
 				say(r.ID, op.Name, op.IntervalMS, "fails with", p)
@@ -161,9 +226,9 @@ func outcome(t *testing.T, doc *cib.Document) (facts map[string]bool, settled *c
 }
 
 // tamper makes series of random changes as the user web. It returns how many were allowed, and the first that has harmed.
-func tamper(t *testing.T, literal bool) (accepted int, harm string) {
+func tamper(t *testing.T, p Policy) (accepted int, harm string) {
 	t.Helper()
-	start := filled(t, "ledger", set("meta_attributes", "l1", "0", nv("target-role", "Started")+nv("is-managed", "true")))
+	start := filled(t, "resource", box, "ledger", set("meta_attributes", "l1", "0", nv("target-role", "Started")+nv("is-managed", "true")))
 	for _, n := range start.Config.Nodes {
 		start.Status.Nodes = append(start.Status.Nodes, cib.NodeState{ID: n.ID, Name: n.Name, InCCM: "true", CRMD: "online", Join: "member", Expected: "member"})
 	}
@@ -181,7 +246,8 @@ func tamper(t *testing.T, literal bool) (accepted int, harm string) {
 			if cib.FirstError(after, cib.ShippedRoles...) != nil {
 				continue
 			}
-			if _, err := (&Policy{Document: doc, Literal: literal}).Authorize(user("web"), ConfigWrite, nil, &Difference{Before: doc, After: after, Changes: changes}); err != nil {
+			p.Document = doc
+			if _, err := p.Authorize(user("web"), ConfigWrite, nil, &Difference{Before: doc, After: after, Changes: changes}); err != nil {
 				continue
 			}
 			accepted++
@@ -199,16 +265,19 @@ func tamper(t *testing.T, literal bool) (accepted int, harm string) {
 }
 
 // Whatever a role for web-* is allowed to change, the policy gives foreign resources the parameters and roles that they had, no
-// agent of his gets a secret that it did not get, and no node is fenced or can be by a failed monitor.
+// agent of his gets a secret that it did not get, no container gets files of the host, and no node is fenced or can be by a failed monitor.
 func TestProperty_LimitedRoleIsContained(t *testing.T) {
-	accepted, harm := tamper(t, false)
+	accepted, harm := tamper(t, Policy{})
 	if harm != "" {
 		t.Error(harm)
 	}
 	if accepted < 200 {
 		t.Errorf("only %d changes were allowed, which shows little", accepted)
 	}
-	if _, harm = tamper(t, true); harm == "" {
+	if _, harm = tamper(t, Policy{Literal: true}); harm == "" {
 		t.Error("the test finds nothing wrong with judging changes literally")
+	}
+	if _, harm = tamper(t, Policy{LiteralBundles: true}); harm == "" {
+		t.Error("the test finds nothing wrong with judging bundles literally")
 	}
 }

@@ -82,7 +82,7 @@ var Verbs = []VerbInfo{
 	{ClusterRecover, "have the cluster continue without a majority", "", "admin"},
 	{ClusterInit, "make or join a cluster", "", ""},
 	{AgentRead, "read agents' metadata", "", "reader admin auditor"},
-	{AgentConfigure, "configure what an agent does", "agents, such as ocf:heartbeat:*, and template:ID, alert:PATH, backup:PROGRAM", "admin"},
+	{AgentConfigure, "configure what an agent does", "agents, such as ocf:heartbeat:*, and template:ID, alert:PATH, backup:PROGRAM, container:ENGINE, container-options:ENGINE, mount:PATH", "admin"},
 	{AgentRun, "run an agent by hand", "resources", "admin"},
 	{AuditRead, "read the audit log", "", "security auditor"},
 	{ClusterTrace, "see the messages between nodes", "", "admin"},
