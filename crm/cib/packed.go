@@ -4,8 +4,11 @@ import (
 	"bytes"
 	"compress/bzip2"
 	"compress/gzip"
+	"errors"
 	"fmt"
 	"io"
+
+	"github.com/quorate/quorate/crm/base/bounded"
 )
 
 const bzip2Magic, gzipMagic = "BZh", "\x1f\x8b"
@@ -18,26 +21,21 @@ func Packed(data []byte) bool {
 // Unpack returns the content of a document that was compressed by bzip2, as Pacemaker keeps its inputs, or by gzip, and any
 // other as it is. It fails where that would have more than limit bytes.
 func Unpack(data []byte, limit int64) ([]byte, error) {
-	var from io.Reader
-	var by string
-	switch {
-	case bytes.HasPrefix(data, []byte(bzip2Magic)):
-		from, by = bzip2.NewReader(bytes.NewReader(data)), "bzip2"
-	case bytes.HasPrefix(data, []byte(gzipMagic)):
-		z, err := gzip.NewReader(bytes.NewReader(data))
-		if err != nil {
-			return nil, fmt.Errorf("it is compressed by gzip and damaged: %w", err)
-		}
-		from, by = z, "gzip"
-	default:
+	if !Packed(data) {
 		return data, nil
 	}
-	out, err := io.ReadAll(io.LimitReader(from, limit+1))
+	by, open := "gzip", func() (io.Reader, error) { return gzip.NewReader(bytes.NewReader(data)) }
+	if bytes.HasPrefix(data, []byte(bzip2Magic)) {
+		by, open = "bzip2", func() (io.Reader, error) { return bzip2.NewReader(bytes.NewReader(data)), nil }
+	}
+	out, err := bounded.Unpack(open, limit)
 	switch {
+	case errors.Is(err, bounded.ErrTooLarge):
+		return nil, fmt.Errorf("it has more than %d bytes when it is unpacked", limit)
 	case err != nil:
 		return nil, fmt.Errorf("it is compressed by %s and damaged: %w", by, err)
-	case int64(len(out)) > limit:
-		return nil, fmt.Errorf("it has more than %d bytes when it is unpacked", limit)
+	case Packed(out): // each layer would get the whole limit
+		return nil, errors.New("it is compressed twice: unpack it first")
 	}
 	return out, nil
 }

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -24,6 +25,7 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/base/atomicfile"
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
@@ -448,16 +450,9 @@ func (d *decisions) input(id string) (*api.DecisionInput, error) {
 		return nil, fmt.Errorf("read decision %s: %w", id, err)
 	}
 	defer f.Close()
-	z, err := gzip.NewReader(bufio.NewReader(f))
+	data, err := bounded.Unpack(func() (io.Reader, error) { return gzip.NewReader(io.NewSectionReader(f, 0, math.MaxInt64)) }, maxDecisionXML)
 	if err != nil {
 		return nil, fmt.Errorf("read decision %s: %w", id, err)
-	}
-	data, err := io.ReadAll(io.LimitReader(z, maxDecisionXML+1))
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("read decision %s: %w", id, err)
-	case len(data) > maxDecisionXML:
-		return nil, fmt.Errorf("decision %s has more than %d bytes", id, maxDecisionXML)
 	}
 	return &api.DecisionInput{Decision: dec, Document: data}, nil
 }

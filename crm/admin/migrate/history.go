@@ -1,8 +1,6 @@
 package migrate
 
 import (
-	"bytes"
-	"compress/bzip2"
 	"context"
 	"errors"
 	"fmt"
@@ -107,10 +105,8 @@ func (h *History) covers(t time.Time) {
 
 // compare adds one input, which may be compressed. theirs is Pacemaker's scheduler.
 func (h *History) compare(ctx context.Context, name string, data []byte, theirs func(context.Context, []byte) ([]action, error)) (err error) {
-	if bytes.HasPrefix(data, []byte("BZh")) {
-		if data, err = bounded.ReadAll(bzip2.NewReader(bytes.NewReader(data)), maxCIB); err != nil {
-			return err
-		}
+	if data, err = cib.Unpack(data, maxCIB); err != nil {
+		return err
 	}
 	doc, _, err := cibxml.Read(data)
 	if err != nil {

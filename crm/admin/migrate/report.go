@@ -8,6 +8,7 @@ import (
 	"compress/gzip"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -33,7 +34,7 @@ func InspectReport(ctx context.Context, name string, withHistory bool) (Findings
 		}
 		r.history = &History{}
 	}
-	if err := eachFile(name, func(file string, content io.Reader) error { return r.take(ctx, file, content) }); err != nil {
+	if err := eachFile(name, func(file string, size int64, content io.Reader) error { return r.take(ctx, file, size, content) }); err != nil {
 		return nil, nil, admin.Failf("bad-file", "%s: %w", name, err)
 	}
 	switch {
@@ -64,13 +65,20 @@ type report struct {
 	history  *History
 }
 
-func (r *report) take(ctx context.Context, file string, content io.Reader) error {
+func (r *report) take(ctx context.Context, file string, size int64, content io.Reader) error {
 	base := path.Base(file)
 	isInput := r.history != nil && inputName.MatchString(base)
 	if base != "corosync.conf" && base != "cib.xml" && base != "cib.xml.live" && base != "sbd" && !isInput {
 		return ctx.Err()
 	}
-	data, err := bounded.ReadAll(content, maxCIB)
+	limit := int64(maxCIB)
+	if base == "corosync.conf" || base == "sbd" {
+		limit = corosync.MaxSize
+	}
+	if size > limit { // before any of it is unpacked
+		return fmt.Errorf("%s is %w: it has %d bytes, and at most %d are read", file, bounded.ErrTooLarge, size, limit)
+	}
+	data, err := bounded.ReadAll(content, limit)
 	switch {
 	case err != nil:
 	case isInput:
@@ -135,7 +143,7 @@ func supersedes(doc, other *cib.Document) bool {
 }
 
 // eachFile calls visit for the plain files below a folder, or in a tar archive. It unpacks nothing to the disk.
-func eachFile(name string, visit func(file string, content io.Reader) error) error {
+func eachFile(name string, visit func(file string, size int64, content io.Reader) error) error {
 	f, err := os.Open(name)
 	if err != nil {
 		return err
@@ -148,15 +156,19 @@ func eachFile(name string, visit func(file string, content io.Reader) error) err
 		if err != nil || !e.Type().IsRegular() {
 			return err
 		}
+		info, err := e.Info()
+		if err != nil {
+			return err
+		}
 		content, err := os.Open(filepath.Join(name, file))
 		if err != nil {
 			return err
 		}
-		return errors.Join(visit(file, content), content.Close())
+		return errors.Join(visit(file, info.Size(), content), content.Close())
 	})
 }
 
-func eachInArchive(in *bufio.Reader, visit func(file string, content io.Reader) error) error {
+func eachInArchive(in *bufio.Reader, visit func(file string, size int64, content io.Reader) error) error {
 	var plain io.Reader = in
 	switch magic, _ := in.Peek(3); { // a shorter file is no archive, as the reader will say
 	case bytes.HasPrefix(magic, []byte("BZh")):
@@ -178,7 +190,7 @@ func eachInArchive(in *bufio.Reader, visit func(file string, content io.Reader) 
 		if head.Typeflag != tar.TypeReg {
 			continue
 		}
-		if err := visit(head.Name, archive); err != nil {
+		if err := visit(head.Name, head.Size, archive); err != nil {
 			return err
 		}
 	}

@@ -77,3 +77,38 @@ func ReadFile(name string, most int64) ([]byte, error) {
 	}
 	return nil, fmt.Errorf("%s: %w", name, err)
 }
+
+// unpackAtOnce is how many bytes Unpack keeps before it knows the size of the whole.
+const unpackAtOnce = 8 << 20
+
+// Unpack reads compressed data, of which open gives the content from its beginning each time. Large content is measured
+// before any of it is kept, so that a small file cannot take much memory only to be refused.
+func Unpack(open func() (io.Reader, error), most int64) ([]byte, error) {
+	r, err := open()
+	if err != nil {
+		return nil, err
+	}
+	r = io.LimitReader(r, most+1)
+	data, err := io.ReadAll(io.LimitReader(r, unpackAtOnce))
+	if err != nil {
+		return nil, err
+	}
+	rest, err := io.Copy(io.Discard, r)
+	size := int64(len(data)) + rest
+	switch {
+	case err != nil:
+		return nil, err
+	case size > most:
+		return nil, tooLarge(most)
+	case rest == 0:
+		return data, nil
+	}
+	if r, err = open(); err != nil {
+		return nil, err
+	}
+	data = make([]byte, size)
+	if _, err = io.ReadFull(r, data); err != nil {
+		return nil, err
+	}
+	return data, nil
+}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"io"
 
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/transport"
 )
 
@@ -29,11 +30,7 @@ func Pack(v any) ([]byte, error) {
 
 // Unpack decodes what Pack gave.
 func Unpack(data []byte, v any) error {
-	z, err := gzip.NewReader(bytes.NewReader(data))
-	if err != nil {
-		return err
-	}
-	text, err := io.ReadAll(io.LimitReader(z, maxUnpacked))
+	text, err := bounded.Unpack(func() (io.Reader, error) { return gzip.NewReader(bytes.NewReader(data)) }, maxUnpacked)
 	if err != nil {
 		return err
 	}
