@@ -4,6 +4,7 @@ package api
 type OrderReply struct {
 	Index    uint64   `json:"index"`              // of the entry that recorded it: events after it tell what comes of it
 	Warnings []string `json:"warnings,omitempty"` // why the order, though recorded, may not do what was meant
+	Effects  []string `json:"effects,omitempty"`  // which resources change their places by a move, a ban or a clear
 }
 
 // Ticket is a ticket that has a state, or that a constraint names.

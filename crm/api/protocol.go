@@ -277,6 +277,7 @@ type ResourceOrder struct {
 	Reason   string `json:"reason,omitempty"`   // for the record
 	Lifetime int64  `json:"lifetime,omitempty"` // of a move or ban, in seconds; 0 = until it is cleared
 	All      bool   `json:"all,omitempty"`      // cleanup and refresh are for all resources; resource is then empty
+	Promoted bool   `json:"promoted,omitempty"` // move, ban and clear are for the promoted role alone
 }
 
 // NodeOrder tells what to do with a node.

@@ -40,6 +40,7 @@ func readOrder(r *http.Request) (*ops.Request, error) {
 			return nil, err
 		}
 		q.Target, q.Order, q.Names, q.Node, reason = ops.Resource, o.Order, []string{o.Resource}, o.Node, o.Reason
+		q.Promoted = o.Promoted
 		if (o.Order == "move" || o.Order == "ban") && o.Node == "" {
 			return nil, &badRequest{errors.New("node: move and ban need one")}
 		}
@@ -108,7 +109,7 @@ func (s *Server) order(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 	}
 	reply := api.OrderReply{Index: c.index}
 	if mayKnow {
-		reply.Warnings = append(done.Warnings, weakens...)
+		reply.Warnings, reply.Effects = append(done.Warnings, weakens...), done.Effects
 	}
 	return write(w, r, reply)
 }

@@ -40,6 +40,7 @@ type order struct {
 	do, on, node string
 	seconds      int
 	all          bool
+	promoted     bool
 }
 
 // orderCase is one order in the words of each front end, and what must come of it.
@@ -55,6 +56,10 @@ type orderCase struct {
 	warns string
 	// weakens is part of what the shell and the API say of lost protection. The page says that in its plan.
 	weakens string
+	// announces is part of what the shell and the API say of the places of resources. The page says that in its plan.
+	announces string
+	// promoted is where pc is promoted afterwards, if that matters.
+	promoted string
 	// done are the starts and stops that follow, sorted.
 	done string
 	// has and lacks are parts of the configuration and the tickets afterwards; same says that those are as before.
@@ -74,6 +79,15 @@ func failedInstances(c *cluster) {
 	c.inject(simulate.Injection{Operations: []string{"u:0_start_0@c=1", "u:1_start_0@c=1"}})
 }
 
+// promotedOnA makes pc promotable. It is promoted on a, b can be promoted, and c cannot.
+var promotedOnA = typed("crm node status-attr a set master-p 10", "crm node status-attr b set master-p 5", "crm resource meta pc set promotable true")
+
+// standbyByFailure has a failure of x put the node c in standby.
+func standbyByFailure(c *cluster) {
+	configured("primitive x ocf:test:Dummy op monitor interval=10s on-fail=standby\nlocation x-on-c x 100: c")(c)
+	c.inject(simulate.Injection{Operations: []string{"x_monitor_10000@c=7"}})
+}
+
 var orderCases = []orderCase{
 	{name: "stop", shell: "crm resource stop web", tool: "crm_resource -r web -m -p target-role -v Stopped",
 		order: order{do: "stop", on: "web"}, done: "stop web a"},
@@ -85,7 +99,7 @@ var orderCases = []orderCase{
 	{name: "stop of nothing", shell: "crm resource stop wbe", tool: "crm_resource -r wbe -m -p target-role -v Stopped",
 		order: order{do: "stop", on: "wbe"}, refused: true, same: true},
 	{name: "move lifts a ban", prepare: typed("crm resource ban web b"), shell: "crm resource move web b", tool: "crm_resource -M -r web -N b",
-		order: order{do: "move", on: "web", node: "b"}, done: "start web b, stop web a", lacks: []string{"cli-ban"}},
+		order: order{do: "move", on: "web", node: "b"}, done: "start web b, stop web a", announces: "web moves from a to b", lacks: []string{"cli-ban"}},
 	{name: "move to no node", shell: "crm resource move web d", tool: "crm_resource -M -r web -N d",
 		order: order{do: "move", on: "web", node: "d"}, refused: true, same: true},
 	{name: "a second timed ban", prepare: typed("crm resource ban web b --for 1h"),
@@ -154,6 +168,38 @@ var orderCases = []orderCase{
 		order: order{do: "start", on: "uc"}, warns: "uc does not start yet: constraints"},
 	{name: "move of a clone to a node that has an instance", shell: "crm resource move pc b",
 		order: order{do: "move", on: "pc", node: "b"}, warns: "pc runs on b already"},
+	{name: "move of a promotable clone", prepare: promotedOnA, shell: "crm resource move pc b", tool: "crm_resource -M -r pc -N b",
+		order: order{do: "move", on: "pc", node: "b"}, announces: "the promoted role of pc moves from a to b", promoted: "b"},
+	{name: "move of a promotable clone to a node without a score", prepare: promotedOnA, shell: "crm resource move pc c",
+		order: order{do: "move", on: "pc", node: "c"}, warns: "stays promoted on a", promoted: "a"},
+	{name: "move of a promotable clone without a node", prepare: promotedOnA, shell: "crm resource move pc force", tool: "crm_resource -M -f -r pc",
+		order: order{do: "ban", on: "pc", node: "a"}, announces: "pc stops on a", weakens: "If b is lost", promoted: "b", done: "stop p a"},
+	{name: "move of the promoted role", prepare: promotedOnA, shell: "crm resource move pc b --promoted", tool: "crm_resource -M -r pc -N b --promoted",
+		order: order{do: "move", on: "pc", node: "b", promoted: true}, announces: "the promoted role of pc moves from a to b", promoted: "b", has: []string{"role=Promoted"}},
+	{name: "move of the promoted role to where it is", prepare: promotedOnA, shell: "crm resource move pc a --promoted",
+		order: order{do: "move", on: "pc", node: "a", promoted: true}, warns: "nothing moves", promoted: "a"},
+	{name: "ban of the promoted role", prepare: promotedOnA, shell: "crm resource ban pc --promoted", tool: "crm_resource -B -r pc --promoted",
+		order: order{do: "ban", on: "pc", node: "a", promoted: true}, announces: "the promoted role of pc moves from a to b", weakens: "If b is lost", promoted: "b"},
+	{name: "ban of the promoted role from its last place", prepare: func(c *cluster) { promotedOnA(c); c.must("crm resource ban pc b --promoted") },
+		shell: "crm resource ban pc a --promoted", order: order{do: "ban", on: "pc", node: "a", promoted: true},
+		announces: "pc is demoted on a, and no other node is promoted", weakens: "can run nowhere"},
+	{name: "clear of the promoted role", prepare: func(c *cluster) {
+		promotedOnA(c)
+		typed("crm resource ban pc c", "crm resource ban pc a --promoted")(c)
+	},
+		shell: "crm resource clear pc --promoted", tool: "crm_resource -U -r pc --promoted", order: order{do: "clear", on: "pc", promoted: true},
+		announces: "moves from b to a", promoted: "a", has: []string{"cli-ban-pc-on-c"}},
+	{name: "ban of a role that there is not", shell: "crm resource ban web a --promoted",
+		order: order{do: "ban", on: "web", node: "a", promoted: true}, refused: true, warns: "not promotable", same: true},
+	{name: "move that takes another along", prepare: configured("colocation together inf: g web"), shell: "crm resource move web b",
+		order: order{do: "move", on: "web", node: "b"}, announces: "g moves from a to b",
+		done: "start g1 b, start g2 b, start web b, stop g1 a, stop g2 a, stop web a"},
+	{name: "ban of what is unmanaged", prepare: typed("crm resource unmanage web"), shell: "crm resource ban web a",
+		order: order{do: "ban", on: "web", node: "a"}, warns: "web does not leave a yet: web is unmanaged"},
+	{name: "move whose lifetime is over", shell: "crm resource move web b PT0S",
+		order: order{do: "move", on: "web", node: "b", seconds: -1}, refused: true, warns: "lifetime", same: true},
+	{name: "online after a failure with on-fail=standby", prepare: standbyByFailure, shell: "crm node online c",
+		order: order{target: ops.Node, do: "online", on: "c"}, refused: true, warns: "c stays in standby, because x has failed"},
 	{name: "grant of a ticket in standby", prepare: typed("crm site ticket standby t"), shell: "crm site ticket grant t",
 		order: order{target: ops.Ticket, do: "grant", on: "t"}, warns: "is in standby, so nothing starts"},
 	{name: "move to a node in standby", prepare: typed("crm node standby b"), shell: "crm resource move web b", tool: "crm_resource -M -r web -N b",
@@ -216,11 +262,11 @@ func (row *orderCase) frontEnds() map[string]func(c *cluster) (string, bool) {
 			case ops.Ticket:
 				return c.api(api.PathTicketOrder, api.TicketOrder{Ticket: o.on, Order: o.do})
 			default:
-				return c.api(api.PathResourceDo, api.ResourceOrder{Resource: o.on, Order: o.do, Node: o.node, Lifetime: int64(o.seconds), All: o.all})
+				return c.api(api.PathResourceDo, api.ResourceOrder{Resource: o.on, Order: o.do, Node: o.node, Lifetime: int64(o.seconds), All: o.all, Promoted: o.promoted})
 			}
 		},
 		"page": func(c *cluster) (string, bool) {
-			return c.web("/api/do", map[string]any{"target": o.target, "do": o.do, "on": o.on, "node": o.node, "lifetime": o.seconds, "all": o.all})
+			return c.web("/api/do", map[string]any{"target": o.target, "do": o.do, "on": o.on, "node": o.node, "lifetime": o.seconds, "all": o.all, "promoted": o.promoted})
 		},
 	}
 	for name, line := range map[string]string{"shell": row.shell, "tool": row.tool} {
@@ -250,6 +296,14 @@ func TestOrders_EachFrontEnd(t *testing.T) {
 				}
 				if (name == "api" || name == "shell") && !strings.Contains(said, row.weakens) {
 					t.Errorf("it says %s, want the warning %q", said, row.weakens)
+				}
+				if (name == "api" || name == "shell") && !strings.Contains(said, row.announces) {
+					t.Errorf("it says %s, want %q", said, row.announces)
+				}
+				if row.promoted != "" {
+					if where := c.must("crm resource locate pc"); !strings.Contains(where, row.promoted+" Promoted") {
+						t.Errorf("%s, want it promoted on %s", where, row.promoted)
+					}
 				}
 				if name == "api" && strings.Contains(said, "crm ") {
 					t.Errorf("a program is told to run a command: %s", said)

@@ -112,7 +112,12 @@ const AlarmPrefix = "Alarm "
 func (o *Outlook) remarks() (out []notice) {
 	var standby, degraded []string
 	for _, n := range o.Cluster.Nodes {
-		if n.Online && n.Standby && (n.Config == nil || !n.Config.Witness) {
+		switch {
+		case !n.Online || !n.Standby || n.Config != nil && n.Config.Witness:
+		case n.StandbyOnFail:
+			out = append(out, notice{Level: levelLook, Node: n.Name, What: n.Name + " is in standby, because " + n.StandbyCause + " has failed there with on-fail=standby",
+				Do: "Fix the cause, then let resources run there again: crm resource cleanup " + n.StandbyCause + " " + n.Name})
+		default:
 			standby = append(standby, n.Name)
 		}
 	}

@@ -92,7 +92,7 @@ func recordedNames(doc *cib.Document) map[string][]string {
 		}
 		for j := range n.Attributes {
 			for _, p := range n.Attributes[j].Pairs {
-				if rest, ok := strings.CutPrefix(p.Name, "fail-count-"); ok {
+				if rest, ok := strings.CutPrefix(p.Name, failCountPrefix); ok {
 					name, _, _ := strings.Cut(rest, "#")
 					add(name)
 				}

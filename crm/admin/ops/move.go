@@ -2,7 +2,6 @@ package ops
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -28,53 +27,11 @@ func move(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
 	if r.Node == "" {
 		return nil, admin.Failf("bad-usage", "move needs a node")
 	}
-	id := r.Names[0]
-	v, _ := c.Read(ctx) // the change that follows reports errors
-	nodes := runsOn(v, id)
-	there := !r.Promoted && slices.ContainsFunc(nodes, func(name string) bool { return strings.EqualFold(name, r.Node) })
-	if there && len(nodes) == 1 && r.MustMove {
-		return nil, ErrAlreadyThere
-	}
-	out, err := place(ctx, c, r, false)
-	switch {
-	case err != nil:
-	case there:
-		out.Warnings = append(out.Warnings, fmt.Sprintf("%s runs on %s already: nothing moves, and the constraint keeps it there", id, out.Node))
-	case !r.Promoted && wholeView(v):
-		if why := moveObstacle(v, id, out.Node); why != "" {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("%s does not move to %s yet: %s", id, out.Node, why))
-		}
-	}
-	return out, err
+	return place(ctx, c, r, false)
 }
 
-// runsOn returns the nodes that are known to run a resource. The view may be nil.
-func runsOn(v *admin.View, id string) []string {
-	if v == nil {
-		return nil
-	}
-	if _, err := configured(v.Document, id); err != nil {
-		return nil
-	}
-	m, err := v.Model()
-	if err != nil {
-		return nil
-	}
-	return admin.ActiveNodes(m, id)
-}
-
-// ban keeps a resource off a node; without one, off the node that it runs on.
+// ban keeps a resource off a node; without one, off the node that it runs on, or on which it is promoted.
 func ban(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
-	if r.Node != "" {
-		return place(ctx, c, r, true)
-	}
-	v, err := c.Read(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if r.Node, err = OnlyNode(v, r.Names[0], "to keep it off"); err != nil {
-		return nil, err
-	}
 	return place(ctx, c, r, true)
 }
 
@@ -87,33 +44,98 @@ func OnlyNode(v *admin.View, id, purpose string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	switch nodes := admin.ActiveNodes(m, id); len(nodes) {
+	return onlyOne(admin.ActiveNodes(m, id), id, "runs", purpose)
+}
+
+// onlyOne returns the one node on which a resource does something, such as "runs".
+func onlyOne(nodes []string, id, does, purpose string) (string, error) {
+	switch len(nodes) {
 	case 0:
-		return "", admin.Failf("which-node", "%s runs nowhere: name the node %s", id, purpose)
+		return "", admin.Failf("which-node", "%s %s nowhere: name the node %s", id, does, purpose)
 	case 1:
 		return nodes[0], nil
 	default:
-		return "", admin.Failf("which-node", "%s runs on %s: name the node %s", id, strings.Join(nodes, ", "), purpose)
+		return "", admin.Failf("which-node", "%s %s on %s: name the node %s", id, does, strings.Join(nodes, ", "), purpose)
 	}
 }
 
+// place makes the constraint of a move or a ban, and says what comes of it.
 func place(ctx context.Context, c admin.Cluster, r *Request, ban bool) (*Result, error) {
 	id, err := r.only()
 	if err != nil {
 		return nil, err
 	}
+	p := cib.Placement{Resource: id, Node: r.Node, Ban: ban, Promoted: r.Promoted, End: EndText(r.Until)}
+	v, err := c.Read(ctx)
+	if err == nil {
+		p.Node, err = r.checkPlacement(v, p)
+	} else if p.Node != "" { // a role may change what it cannot read, and the change reports all other errors
+		err = nil
+	}
+	if err != nil {
+		return nil, err
+	}
 	out := &Result{Resources: r.Names}
-	return out, c.Change(ctx, r.Message, client.Scope{}, func(doc *cib.Document) error {
+	err = c.Change(ctx, r.Message, client.Scope{}, func(doc *cib.Document) error {
 		if _, err := configured(doc, id); err != nil {
 			return err
 		}
-		if out.Node, err = nodeName(doc, r.Node); err != nil {
+		if out.Node, err = nodeName(doc, p.Node); err != nil {
 			return err
 		}
-		p := cib.Placement{Resource: id, Node: out.Node, Ban: ban, Promoted: r.Promoted, End: EndText(r.Until)}
+		p.Node = out.Node
 		out.Constraints = []string{cib.PlaceResource(&doc.Config, p)}
 		return nil
 	})
+	if err != nil {
+		return out, err
+	}
+	o := play(v, func(c *cib.Configuration) { cib.PlaceResource(c, p) })
+	out.Effects = o.effects(id)
+	if text := o.shortfall(p); text != "" {
+		out.Warnings = append(out.Warnings, text)
+	}
+	return out, nil
+}
+
+// checkPlacement refuses a move or a ban that makes no sense where the resource is now. It returns the node, which a ban may leave out.
+func (r *Request) checkPlacement(v *admin.View, p cib.Placement) (string, error) {
+	if _, err := configured(v.Document, p.Resource); err != nil {
+		if p.Node != "" {
+			err = nil // the change reports it, if the caller may know
+		}
+		return p.Node, err
+	}
+	m, err := v.Model()
+	if err != nil {
+		return "", err
+	}
+	parts := admin.Primitives(m, p.Resource)
+	if p.Promoted && !r.Futile && len(parts) > 0 && !slices.ContainsFunc(parts, Promotable) {
+		return "", admin.Failf("wrong-kind", "%s is not promotable, so it has no promoted role", p.Resource)
+	}
+	switch now := placesOf(parts); {
+	case p.Node == "" && (p.Promoted || len(now.promoted) == 1):
+		return onlyOne(now.promoted, p.Resource, "is promoted", "to keep it off")
+	case p.Node == "":
+		return onlyOne(now.runs, p.Resource, "runs", "to keep it off")
+	case r.MustMove && !p.Promoted && len(now.runs) == 1 && strings.EqualFold(now.runs[0], p.Node):
+		return "", ErrAlreadyThere
+	}
+	return p.Node, nil
+}
+
+// checkEnd refuses a move or a ban that would be over before it begins, or whose end no rule can hold.
+func checkEnd(end time.Time) error {
+	const lastYear = 9999
+	switch {
+	case end.IsZero():
+	case !end.After(time.Now()):
+		return admin.Failf("bad-time", "the lifetime is over already: it has ended at %s", EndText(end))
+	case end.UTC().Year() > lastYear:
+		return admin.Failf("bad-time", "the lifetime ends after the year %d: leave it out", lastYear)
+	}
+	return nil
 }
 
 // nodeName returns the name of a node as it is configured.
@@ -131,8 +153,9 @@ func clearMoves(ctx context.Context, c admin.Cluster, r *Request) (*Result, erro
 	if err != nil {
 		return nil, err
 	}
+	v, _ := c.Read(ctx) // the change that follows reports errors
 	out := &Result{Resources: r.Names, Node: r.Node}
-	return out, c.Change(ctx, r.Message, client.Scope{}, func(doc *cib.Document) error {
+	err = c.Change(ctx, r.Message, client.Scope{}, func(doc *cib.Document) error {
 		if _, err := configured(doc, id); err != nil {
 			return err
 		}
@@ -152,6 +175,12 @@ func clearMoves(ctx context.Context, c admin.Cluster, r *Request) (*Result, erro
 		}
 		return nil
 	})
+	if err == nil && len(out.Constraints) > 0 && !r.Expired {
+		out.Effects = play(v, func(c *cib.Configuration) {
+			c.Constraints = slices.DeleteFunc(c.Constraints, func(k cib.Constraint) bool { return slices.Contains(out.Constraints, k.ID) })
+		}).effects(id)
+	}
+	return out, err
 }
 
 // clears reports whether a request to clear means a move or ban of its resource.

@@ -58,7 +58,7 @@ var Orders = []Order{
 	{Target: Resource, Name: "clearstate", Verb: acl.FenceConfirm, TakesNode: true, run: confirmStopped},
 
 	{Target: Node, Name: "standby", Verb: acl.NodeStandby, Weakens: true, run: standby},
-	{Target: Node, Name: "online", Verb: acl.NodeStandby, run: online},
+	{Target: Node, Name: "online", Verb: acl.NodeStandby, run: backOnline},
 	{Target: Node, Name: "maintenance", Verb: acl.NodeMaintenance, Weakens: true, run: setNodeAttribute("maintenance", "true")},
 	{Target: Node, Name: "ready", Verb: acl.NodeMaintenance, Weakens: true, run: setNodeAttribute("maintenance", "off")},
 	{Target: Node, Name: "fence", Verb: acl.FenceRequest, run: fence},
@@ -89,6 +89,8 @@ type Request struct {
 	Promoted bool
 	// MustMove refuses a move to the node where the resource runs, with ErrAlreadyThere. Otherwise that binds it there.
 	MustMove bool
+	// Futile accepts a move or a ban that can have no effect, as Pacemaker's tool does: one that is over, or is for a role that there is not.
+	Futile bool
 	// Expired restricts clear to what has ended already; AnyMove has it remove a move also if that is to another node.
 	Expired, AnyMove bool
 	// Operation and IntervalMS restrict cleanup to the failures of one operation.
@@ -112,6 +114,8 @@ type Result struct {
 	Node string
 	// Constraints are the ids of those that were made or removed.
 	Constraints []string
+	// Effects say which resources change their places by a move, a ban or a clear, as the policy plans it.
+	Effects []string
 	// Warnings say why the order, though it is recorded, may not do what was meant.
 	Warnings []string
 }
@@ -142,10 +146,15 @@ func Do(ctx context.Context, c admin.Cluster, r Request) (*Result, error) {
 		return nil, admin.Failf("bad-usage", "%s takes no node", o.Name)
 	case !r.Until.IsZero() && !o.TakesTime:
 		return nil, admin.Failf("bad-usage", "%s takes no time", o.Name)
+	case r.Promoted && o.Verb != acl.ResourceMove:
+		return nil, admin.Failf("bad-usage", "%s is not for the promoted role alone", o.Name)
 	case slices.Contains(r.Names, ""):
 		return nil, &admin.NotFoundError{Kind: string(o.Target)}
 	case len(r.Names) == 0 && o.Verb != acl.HistoryForget:
 		return nil, admin.Failf("bad-usage", "%s needs the name of a %s", o.Name, o.Target)
+	}
+	if err := checkEnd(r.Until); err != nil && !r.Futile {
+		return nil, err
 	}
 	r.Message = cmp.Or(r.Message, strings.TrimSpace(o.Name+" "+strings.Join(r.Names, " ")+" "+r.Node))
 	return o.run(ctx, c, &r)

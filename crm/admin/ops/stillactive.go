@@ -3,6 +3,7 @@ package ops
 import (
 	"strings"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
@@ -17,7 +18,7 @@ func StillActiveBehind(base *editor.Snapshot, connection string) []string {
 	return base.State.ClaimedOn(connection)
 }
 
-// StillActiveOn returns a node whose history or claim says that a primitive runs there, so that it should not be deleted
+// StillActiveOn returns a node whose history or claim says that a primitive or a bundle runs there, so that it should not be deleted
 // or renamed yet. It is empty if there is none.
 func StillActiveOn(base *editor.Snapshot, id string) string {
 	doc := base.Doc
@@ -29,6 +30,13 @@ func StillActiveOn(base *editor.Snapshot, id string) string {
 		}
 	}
 	r, _, ok := cibcrm.Find(&doc.Config, id)
+	if ok && r.Kind == cib.Bundle {
+		if m, err := admin.FileView(doc).Model(); err == nil {
+			if nodes := placesOf(admin.Primitives(m, id)).runs; len(nodes) > 0 {
+				return nodes[0]
+			}
+		}
+	}
 	if !ok || r.Kind != cib.Primitive {
 		return ""
 	}

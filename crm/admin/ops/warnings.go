@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -62,22 +63,47 @@ func clusterObstacle(m *model.Cluster, id, role string) string {
 	return ""
 }
 
-// moveObstacle says why a move would not bring a resource to a node. It is empty if it would, and if the resource is
-// stopped on purpose.
-func moveObstacle(v *admin.View, id, node string) string {
-	m := foresee(v, func(doc *cib.Document) { cib.Move(&doc.Config, id, node) })
-	if m == nil {
+// shortfall says why a move or a ban does not do what it asks for, or changes nothing. It is empty if it does its job.
+func (o *outcome) shortfall(p cib.Placement) string {
+	if o == nil {
 		return ""
 	}
-	parts := admin.Primitives(m, id)
-	n := m.NodeByName(node)
-	arrives := slices.ContainsFunc(parts, func(p *model.Resource) bool { return p.Assigned == n })
-	wanted := slices.ContainsFunc(parts, func(p *model.Resource) bool { return !isStopped(p.TargetRole) })
-	switch why := leftAlone(m, id); {
-	case n == nil || arrives || !wanted:
+	id, subject := p.Resource, p.Resource
+	if p.Promoted {
+		subject = "the promoted role of " + id
+	}
+	before, after := o.places(id)
+	switch there := slices.Contains(after.of(p.Promoted), p.Node); {
+	case ended(p):
+		return "the lifetime is over already, so the constraint has no effect"
+	case p.Ban && there:
+		return fmt.Sprintf("%s does not leave %s yet: %s", subject, p.Node, cmp.Or(leftAlone(o.after, id), "it cannot be stopped there now"))
+	case p.Ban:
+	case !there:
+		if why := moveObstacle(o.after, p, slices.Contains(after.runs, p.Node)); why != "" {
+			return fmt.Sprintf("%s does not move to %s yet: %s", subject, p.Node, why)
+		}
+	case len(describeChange(id, before, after)) > 0:
+	case len(after.promoted) > 0 && !slices.Contains(after.promoted, p.Node):
+		return fmt.Sprintf("%s runs on %s already, and stays promoted on %s: %s", id, p.Node, admin.Some(after.promoted), moveObstacle(o.after, p, true))
+	default:
+		return fmt.Sprintf("%s runs on %s already: nothing moves, and the constraint keeps it there", subject, p.Node)
+	}
+	return ""
+}
+
+// moveObstacle says why a move does not bring a resource to a node or, if it runs there, its promoted role. It is empty if
+// the resource is stopped on purpose.
+func moveObstacle(m *model.Cluster, p cib.Placement, runsThere bool) string {
+	n := m.NodeByName(p.Node)
+	wanted := slices.ContainsFunc(admin.Primitives(m, p.Resource), func(p *model.Resource) bool { return !isStopped(p.TargetRole) })
+	switch why := leftAlone(m, p.Resource); {
+	case n == nil || !wanted:
 		return ""
 	case why != "":
 		return why
+	case runsThere:
+		return "its promotion score, its target-role or other constraints keep it from being promoted there"
 	case !n.Online:
 		return "that node is offline"
 	case n.Standby:

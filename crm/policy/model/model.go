@@ -253,6 +253,8 @@ type Node struct {
 	Capacity    []Capacity        // as configured, sorted by name
 	Digests     map[string]string
 
+	// StandbyCause is a resource whose failure has set StandbyOnFail.
+	StandbyCause string
 	// FailureAttributes are the attributes fail-count-... and last-failure-..., sorted by name.
 	FailureAttributes []NodeAttribute
 

@@ -1,6 +1,7 @@
 package unpack
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -467,7 +468,7 @@ func (x *entries) apply(policy values.Policy, active bool) {
 	case values.PolicyFence:
 		action.Fence(c, n, r.ID+" failed there", false)
 	case values.PolicyStandby:
-		n.Standby, n.StandbyOnFail = true, true
+		n.Standby, n.StandbyOnFail, n.StandbyCause = true, true, cmp.Or(r.ConfigID, r.ID)
 	case values.PolicyBlock:
 		r.Managed, r.Blocked = false, true
 	case values.PolicyBan:

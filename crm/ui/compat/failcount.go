@@ -4,10 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 
-	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/admin/ops"
 )
 
 // crmFailcount is crm_failcount: how often a resource failed.
@@ -59,52 +57,26 @@ func crmFailcount(stdio IO, args []string) int {
 		if _, _, err := findResource(c.doc, resource); err != nil {
 			return f.failed(err)
 		}
-		// The names of both the resource and its instances are forgotten.
-		if err := c.forget(command.Forget{Resource: resource, Node: node, Operation: operation, IntervalMS: ms, OnlyFailed: true}); err != nil {
-			return f.failed(err)
-		}
 		if c.client == nil {
 			fmt.Fprintf(stdio.Err, "Dry run: skipping clean-up of %s on %s due to CIB_file\n", resource, node)
-		} else {
-			fmt.Fprintf(stdio.Out, "Cleaned up %s on %s\n", resource, node)
+			return exitOK
 		}
+		if _, err := c.order(ops.Request{Target: ops.Resource, Order: "cleanup", Names: []string{resource}, Node: node, Operation: operation, IntervalMS: ms}); err != nil {
+			return f.failed(err)
+		}
+		fmt.Fprintf(stdio.Out, "Cleaned up %s on %s\n", resource, node)
 		return exitOK
 	}
 	name := "fail-count-" + resource
 	if operation != "" {
-		name += "#" + operation + "_" + strconv.FormatInt(ms, 10)
+		operation += "_" + strconv.FormatInt(ms, 10)
+		name += "#" + operation
 	}
-	count := failCount(c.doc, node, resource, operation, ms)
+	count := ops.FailCount(c.doc, node, []string{resource}, operation)
 	if quiet {
 		fmt.Fprintln(stdio.Out, count)
 	} else {
 		fmt.Fprintf(stdio.Out, "scope=status  name=%s value=%s\n", name, count)
 	}
 	return exitOK
-}
-
-// failCount sums up the fail counts of a resource on a node.
-func failCount(doc *cib.Document, node, resource, operation string, intervalMS int64) cib.Score {
-	var total cib.Score
-	for i := range doc.Status.Nodes {
-		st := &doc.Status.Nodes[i]
-		if !strings.EqualFold(st.Name, node) {
-			continue
-		}
-		for _, set := range st.Attributes {
-			for _, p := range set.Pairs {
-				rest, ok := strings.CutPrefix(p.Name, "fail-count-")
-				rsc, op, _ := strings.Cut(rest, "#")
-				base, _, _ := strings.Cut(rsc, ":")
-				if !ok || rsc != resource && base != resource ||
-					operation != "" && op != operation+"_"+strconv.FormatInt(intervalMS, 10) {
-					continue
-				}
-				if n, err := cib.ParseScore(p.Value); err == nil {
-					total = total.Add(n)
-				}
-			}
-		}
-	}
-	return total
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/rule/iso8601"
-	"github.com/quorate/quorate/crm/store/command"
 )
 
 // localTime formats seconds since 1970 as the C library's ctime does.
@@ -46,7 +45,7 @@ func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
 	case o.what == "ban" || o.node == "":
 		return o.banFrom(c, r, cmp.Or(o.node, from), end)
 	}
-	if o.promoted && !promotable(r) {
+	if o.promoted && !ops.Promotable(r) {
 		if o.promoted = false; !o.quiet {
 			o.printf("Ignoring --promoted option: %s is not promotable\n", o.id)
 		}
@@ -62,17 +61,10 @@ func (o *resourceOptions) place(c *cluster, r *model.Resource) error {
 	return o.banFrom(c, r, from, end)
 }
 
-// promotable reports whether r is a promotable clone or bundle, or part of one.
-func promotable(r *model.Resource) bool {
-	if bundle := r.Top(true).Bundle; bundle != nil && bundle.Inner != nil {
-		r = bundle.Inner
-	}
-	return r.InPromotable()
-}
-
 // request completes an order for a resource. An instance stands for its primitive.
 func (o *resourceOptions) request(r *model.Resource, q ops.Request) ops.Request {
-	q.Target, q.Promoted, q.Message = ops.Resource, o.promoted, cmp.Or(q.Message, o.message())
+	q.Target, q.Futile, q.Message = ops.Resource, true, cmp.Or(q.Message, o.message())
+	q.Promoted = o.promoted && slices.Contains([]string{"move", "ban", "clear"}, q.Order)
 	if r != nil {
 		q.Names = []string{cmp.Or(r.ConfigID, r.ID)}
 	}
@@ -230,14 +222,6 @@ func (o *resourceOptions) sayForgotten(c *cluster, v *model.Cluster, name string
 			o.printf("Cleaned up %s on %s\n", name, n.Name)
 		}
 	}
-}
-
-// forget has the cluster forget history; on a file it does nothing, as with the field's tools.
-func (c *cluster) forget(f command.Forget) error {
-	if c.client == nil {
-		return nil
-	}
-	return c.propose(&command.Entry{Kind: command.KindForget, Forget: &f})
 }
 
 // parseInterval reads an interval of an operation in milliseconds; "" = 0.

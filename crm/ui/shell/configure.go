@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -13,8 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/crm/admin"
-	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/base/bounded"
@@ -33,6 +30,8 @@ type workArea struct {
 	doc   *cib.Document
 	ed    *cibcrm.Editor
 	dirty bool // a command may have changed doc
+	// forced are the resources that were deleted by force, so that they may go although they run.
+	forced map[string]bool
 
 	provider func(agent string) string // see cibcrm.Editor
 }
@@ -43,7 +42,7 @@ func (w *workArea) changed() bool {
 
 // newWorkArea makes a work area on a document that is, so far, the same as that of base.
 func (s *Shell) newWorkArea(ctx context.Context, base *editor.Snapshot, doc *cib.Document) *workArea {
-	w := &workArea{base: base, doc: doc, provider: func(agent string) string { return s.catalog().Provider(ctx, agent) }}
+	w := &workArea{base: base, doc: doc, forced: map[string]bool{}, provider: func(agent string) string { return s.catalog().Provider(ctx, agent) }}
 	w.restart()
 	return w
 }
@@ -457,18 +456,18 @@ func (s *Shell) cmdDelete(c *call) error {
 	}
 	remove := func(ids []string) error {
 		return s.edit(c.ctx, func(w *workArea) error {
-			if !force {
-				for _, id := range ids {
-					if node := ops.StillActiveOn(w.base, id); node != "" {
-						return hint(fmt.Errorf("resource %s runs on %s", id, node), "stop it first (crm -w resource stop %s), or delete --force", id)
-					}
-					if left := ops.StillActiveBehind(w.base, id); len(left) > 0 {
-						return hint(fmt.Errorf("%s may still run on the remote node %s", admin.Some(left), id),
-							"start its daemon and stop them, or have it fenced (crm node fence %s), or delete --force", id)
-					}
-				}
+			had := resourceIDs(&w.doc.Config)
+			if err := w.ed.Delete(ids...); err != nil {
+				return err
 			}
-			return w.ed.Delete(ids...)
+			gone := goneResources(had, &w.doc.Config) // a template takes its resources with it
+			if !force {
+				return checkStopped(w.base, gone, "delete --force")
+			}
+			for _, id := range gone {
+				w.forced[id] = true
+			}
+			return nil
 		})
 	}
 	missing := &errorList{}
@@ -494,8 +493,8 @@ func (s *Shell) cmdRename(c *call) error {
 		return err
 	}
 	return s.edit(c.ctx, func(w *workArea) error {
-		if node := ops.StillActiveOn(w.base, c.args[0]); node != "" && !s.opts.force {
-			return hint(fmt.Errorf("resource %s runs on %s: it cannot be renamed now", c.args[0], node), "crm resource stop %s; or keep it running: crm resource maintenance %[1]s on, and rename it with -F", c.args[0])
+		if err := refuseRename(w, c.args[0]); err != nil && !s.opts.force {
+			return err
 		}
 		out, err := cib.Rename(w.doc, c.args[0], c.args[1])
 		if err != nil {
@@ -793,9 +792,14 @@ func (s *Shell) commit(ctx context.Context, message string, force bool) error {
 	}
 	if err := s.verify(ctx, w); err != nil {
 		if !force {
-			return hint(err, "correct it, or \"commit force\"")
+			return hint(err, "correct it, or %s", s.forceWords())
 		}
 		s.fail(err)
+	}
+	if !force {
+		if err := s.checkDeletions(ctx, w); err != nil {
+			return err
+		}
 	}
 	if schema {
 		if err := s.storeSchema(ctx, w); err != nil {
@@ -823,6 +827,9 @@ func (s *Shell) commit(ctx context.Context, message string, force bool) error {
 			for _, l := range cib.Describe(w.base.Doc, cib.Diff(w.base.Doc, now.Doc)) {
 				lines = append(lines, "  "+l)
 			}
+		}
+		if s.single {
+			return hint(errors.New(strings.Join(lines, "\n")), "repeat the command if it is still what you want")
 		}
 		return hint(errors.New(strings.Join(lines, "\n")), "\"commit force\" overrides the others' changes of these objects; \"refresh\" drops yours")
 	}

@@ -140,7 +140,7 @@ func TestLive(t *testing.T) {
 		{"cluster status", "Leader:   n1"},
 		{"cluster health", "Critical: test is quorate"},
 		{"cluster name", "test"},
-		{"cluster upgrade", "is at feature level 4, as are all its nodes"},
+		{"cluster upgrade", "is at feature level 5, as are all its nodes"},
 		{"cluster upgrade plan", "quorum would be lost"},
 		{"cluster upgrade --output json", `"node": "n1"`},
 		{"cluster upgrade finish", "nothing is left to do"},

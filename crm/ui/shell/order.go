@@ -36,6 +36,9 @@ func (s *Shell) give(c *call, r ops.Request) (*ops.Result, error) {
 	if err != nil {
 		return done, explain(err)
 	}
+	for _, text := range done.Effects {
+		s.info("%s", text)
+	}
 	for _, text := range done.Warnings {
 		s.warn("%s", text)
 	}

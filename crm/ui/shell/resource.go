@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -19,7 +18,6 @@ import (
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/rule/iso8601"
 	"github.com/quorate/quorate/crm/status"
-	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )
 
@@ -31,13 +29,13 @@ func resourceLevel() *level {
 		{name: "restart", args: "RESOURCE ... [--node NODE]", example: "crm resource restart web", help: "stop resources, wait, and start them; with a node, of a clone only the instances there", run: (*Shell).cmdResourceRestart},
 		{name: "promote", args: "RESOURCE", example: "crm resource promote db-clone", help: "let a promotable clone have promoted instances", run: (*Shell).cmdTargetRole},
 		{name: "demote", args: "RESOURCE", example: "crm resource demote db-clone", help: "keep all instances of a promotable clone unpromoted", run: (*Shell).cmdTargetRole},
-		{name: "move", aliases: []string{"migrate"}, args: "RESOURCE [NODE] [--for TIME] [force]", example: "crm resource move web beta --for 1h", help: "run a resource on another node, until \"clear\"", run: (*Shell).cmdMove},
-		{name: "clear", aliases: []string{"unmove", "unmigrate", "unban"}, args: "RESOURCE [NODE]", example: "crm resource clear web", help: "take back what move and ban did", run: (*Shell).cmdClear},
-		{name: "ban", args: "RESOURCE [NODE] [--for TIME] [force]", example: "crm resource ban web beta", help: "keep a resource off a node, until \"clear\"", run: (*Shell).cmdMove},
+		{name: "move", aliases: []string{"migrate"}, args: "RESOURCE [NODE] [--promoted] [--for TIME] [force]", example: "crm resource move web beta --for 1h", help: "run a resource, or its promoted role, on another node, until \"clear\"", run: (*Shell).cmdMove},
+		{name: "clear", aliases: []string{"unmove", "unmigrate", "unban"}, args: "RESOURCE [NODE] [--promoted]", example: "crm resource clear web", help: "take back what move and ban did", run: (*Shell).cmdClear},
+		{name: "ban", args: "RESOURCE [NODE] [--promoted] [--for TIME] [force]", example: "crm resource ban web beta", help: "keep a resource, or its promoted role, off a node, until \"clear\"", run: (*Shell).cmdMove},
 		{name: "cleanup", args: "[RESOURCE] [NODE] [force]", example: "crm resource cleanup web", help: "forget failures and look at the resource again", run: (*Shell).cmdCleanup},
 		{name: "clearstate", args: "RESOURCE NODE", example: "crm resource clearstate db gamma", help: "confirm that a resource does not run on a node that cannot tell", run: (*Shell).cmdResourceClearstate},
 		{name: "refresh", args: "[RESOURCE] [NODE] [force]", example: "crm resource refresh web", help: "forget the whole history and look at the resource again", run: (*Shell).cmdCleanup},
-		{name: "failcount", args: "RESOURCE show|set|delete NODE [VALUE]", example: "crm resource failcount web show alpha", help: "fail counts", run: (*Shell).cmdFailcount},
+		{name: "failcount", args: "RESOURCE show|set|delete NODE [VALUE]", example: "crm resource failcount web show alpha", help: "show or set how often a resource has failed on a node; 0 forgets the failures", run: (*Shell).cmdFailcount},
 		{name: "manage", args: "RESOURCE", example: "crm resource manage web", help: "let the cluster start and stop a resource again", run: (*Shell).cmdResourceOrder},
 		{name: "unmanage", args: "RESOURCE", example: "crm resource unmanage web", help: "leave a resource as it is; it is still watched", run: (*Shell).cmdResourceOrder},
 		{name: "maintenance", args: "RESOURCE [on|off|true|false]", example: "crm resource maintenance web on", help: "leave a resource as it is, unwatched", run: (*Shell).cmdResourceMaintenance},
@@ -125,6 +123,12 @@ func (s *Shell) cmdResourceRestart(c *call) error {
 	return err
 }
 
+// withoutPromoted takes --promoted out of the arguments, or --master, as it was called.
+func withoutPromoted(args []string) (rest []string, promoted bool) {
+	rest = slices.DeleteFunc(slices.Clone(args), func(a string) bool { return a == "--promoted" || a == "--master" })
+	return rest, len(rest) < len(args)
+}
+
 // placementArgs reads the arguments of move and ban.
 func placementArgs(c *call) (r ops.Request, force bool, err error) {
 	r.Target = ops.Resource
@@ -145,13 +149,14 @@ func placementArgs(c *call) (r ops.Request, force bool, err error) {
 		}
 		r.Until = time.Now().Add(time.Duration(ms) * time.Millisecond)
 	}
+	args, r.Promoted = withoutPromoted(args)
 	if err := (&call{cmd: c.cmd, args: args}).want(1, 4); err != nil {
 		return r, false, err
 	}
 	r.Names = args[:1]
 	for i, w := range args[1:] {
 		switch {
-		case w == "force":
+		case w == "force" || w == "--force":
 			force = true
 		case strings.HasPrefix(w, "P") && r.Until.IsZero() && iso8601Duration(w):
 			d, _ := iso8601.ParseDuration(w)
@@ -196,16 +201,19 @@ func (s *Shell) cmdMove(c *call) error {
 }
 
 func (s *Shell) cmdClear(c *call) error {
-	if err := c.want(1, 2); err != nil {
+	args, promoted := withoutPromoted(c.args)
+	if err := (&call{cmd: c.cmd, args: args}).want(1, 2); err != nil {
 		return err
 	}
-	done, err := s.order(c, resourceOnNode(c.args))
+	r := resourceOnNode(args)
+	r.Promoted = promoted
+	done, err := s.order(c, r)
 	switch {
 	case err != nil:
 	case len(done.Constraints) == 0:
-		s.info("There are no migration constraints for %s", c.args[0])
+		s.info("There are no migration constraints for %s", args[0])
 	default:
-		s.info("Removed migration constraints for %s", c.args[0])
+		s.info("Removed migration constraints for %s", args[0])
 	}
 	return err
 }
@@ -240,50 +248,37 @@ func (s *Shell) cmdFailcount(c *call) error {
 	if err != nil {
 		return err
 	}
-	if _, err := admin.FindResource(snap.Doc, id); err != nil && !ops.Recorded(snap.Doc, id) {
+	names, err := ops.HistoryNames(admin.FileView(snap.Doc), []string{id})
+	if err != nil {
 		return err
 	}
 	n, err := admin.FindNode(snap.Doc, node)
 	if err != nil {
 		return err
 	}
+	var count cib.Score
 	switch action {
 	case "show":
-		total := int64(0)
-		for i := range snap.Doc.Status.Nodes {
-			st := &snap.Doc.Status.Nodes[i]
-			if st.Name != n.Name {
-				continue
-			}
-			for j := range st.Attributes {
-				for _, p := range st.Attributes[j].Pairs {
-					if p.Name == "fail-count-"+id || strings.HasPrefix(p.Name, "fail-count-"+id+"#") {
-						if v, err := cib.ParseScore(p.Value); err == nil {
-							total = min(total+int64(v), int64(cib.Infinity))
-						}
-					}
-				}
-			}
-		}
-		value := fmt.Sprint(total)
-		if total >= int64(cib.Infinity) {
-			value = "INFINITY"
-		}
-		s.printf("scope=status  name=fail-count-%s value=%s\n", id, value)
+		s.printf("scope=status  name=fail-count-%s value=%s\n", id, ops.FailCount(snap.Doc, n.Name, names, ""))
 		return nil
 	case "set":
 		if len(c.args) != 4 {
 			return c.usage("the value is missing")
 		}
-		if n, err := strconv.Atoi(c.args[3]); c.args[3] != "INFINITY" && (err != nil || n < 0) {
+		if count, err = cib.ParseScore(c.args[3]); err != nil || c.args[3] != "INFINITY" && strings.Trim(c.args[3], "0123456789") != "" {
 			return c.usage("%q is no number of failures: 0 and more, or INFINITY", c.args[3])
 		}
-		return s.transient(c, command.Attribute{Node: n.Name, Name: "fail-count-" + id, Value: c.args[3]})
 	case "delete":
-		_, err := s.give(c, ops.Request{Target: ops.Resource, Order: "cleanup", Names: []string{id}, Node: n.Name})
+	default:
+		return c.usage("%q is none of show, set, delete", action)
+	}
+	if _, err := s.live(); err != nil {
 		return err
 	}
-	return c.usage("%q is none of show, set, delete", action)
+	if err := ops.SetFailCount(c.ctx, s.cluster(), id, n.Name, count); err != nil || !s.opts.wait {
+		return explain(err)
+	}
+	return s.waitIdle(c.ctx, 0)
 }
 
 // cmdResourceOrder gives the order of the command's name to one resource, or to those with a tag.

@@ -74,7 +74,7 @@ func (a *action) request() ops.Request {
 	if a.All {
 		r.Names = nil
 	}
-	if a.Lifetime > 0 {
+	if a.Lifetime != 0 {
 		r.Until = time.Now().Add(time.Duration(a.Lifetime) * time.Second)
 	}
 	return r
