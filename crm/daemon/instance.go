@@ -149,7 +149,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	n, err := node.New(node.Config{
 		Name: d.name, NodeID: ident.NodeID, RaftID: ident.RaftID, Incarnation: incarnation, Boot: bootID(),
 		Storage: rlog, State: state, Replica: replica.Config{Retired: ident.Retired, Doubted: rlog.Doubted()}, Known: known.members, KnownLinks: known.links,
-		Watchdog: cfg.Watchdog.time, SharedDisk: cfg.Watchdog.Disk != "", WatchdogOfSbd: cfg.Watchdog.Sbd,
+		Watchdog: cfg.Watchdog.time, SharedDisk: cfg.Watchdog.Disk != "", MoreDisks: cfg.Watchdog.moreDisks, WatchdogOfSbd: cfg.Watchdog.Sbd,
 		Resumes: resumes, Backlog: accepted, WatchRunner: true, Restarted: restarted(p),
 	}, 0, began)
 	if err != nil {

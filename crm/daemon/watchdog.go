@@ -27,15 +27,16 @@ type WatchdogConfig struct {
 	// Reset is a program, with its arguments, that "software" starts in place of the kernel's reset.
 	Reset []string `toml:"reset"`
 
-	// Disk is a shared block device on which others leave this node the message that it has to end; "" = none. Slot is the name
-	// of its slot; "" = the short host name.
+	// Disk is a shared block device on which others leave this node the message that it has to end, or up to three with commas
+	// between them; "" = none. Slot is the name of its slot; "" = the short host name.
 	Disk string `toml:"disk"`
 	Slot string `toml:"slot"`
 
 	// Sbd says that device and disk are those of sbd, which "crm migrate" hands over. Neither is touched while sbd has them.
 	Sbd bool `toml:"sbd"`
 
-	time time.Duration
+	time      time.Duration
+	moreDisks int // beside the first
 }
 
 // softwareWatchdog is the device of machines that have none.
@@ -56,6 +57,13 @@ func (c *WatchdogConfig) validate(name string) error {
 	}
 	if c.Disk != "" && !filepath.IsAbs(c.Disk) {
 		return fmt.Errorf("%s: watchdog: disk %q must be an absolute path, the same on all nodes", name, c.Disk)
+	}
+	if c.Disk != "" {
+		paths, err := disk.Paths(c.Disk)
+		if err != nil {
+			return fmt.Errorf("%s: watchdog: disk: %w", name, err)
+		}
+		c.moreDisks = len(paths) - 1
 	}
 	c.time = 5 * time.Second
 	if c.Time != "" {

@@ -382,7 +382,8 @@ func (f *fencer) output() {
 		d := &f.devices[at]
 		params := fenceParams(d, &r)
 		if d.Agent.Type == command.DiskAgent {
-			params[command.DiskWaitParameter] = command.GuardOf(f.n.con.state, r.Target).Within.String()
+			guard := command.GuardOf(f.n.con.state, r.Target)
+			params[command.DiskWaitParameter], params[command.DiskCountParameter] = guard.Within.String(), strconv.Itoa(1+guard.MoreDisks)
 		}
 		f.n.out.Start = append(f.n.out.Start, agents.Request{ID: r.ID, Resource: d.ID, Agent: d.Agent, Operation: agents.Operation(r.Operation),
 			Timeout: r.Timeout, Params: params, Node: f.n.cfg.Name})

@@ -28,10 +28,11 @@ type unconfirmedOff struct {
 
 // doubted holds an answer back that says that the target is off, while it is heard.
 func (f *fencer) doubted(o *fenceOrder, a fencing.Answer) bool {
-	if !a.OK || a.Late || !a.Action.Confirms() || a.RunsOn || !f.lives(o, &a) {
+	leased := f.n.self.leasedUntil(o, &a)
+	if !a.OK || a.Late && leased <= f.n.now || !a.Action.Confirms() || a.RunsOn || !f.lives(o, &a) {
 		return false
 	}
-	o.doubt = &unconfirmedOff{answer: a, until: f.n.now.Add(3 * f.n.mem.timing.Dead)}
+	o.doubt = &unconfirmedOff{answer: a, until: max(f.n.now, leased).Add(3 * f.n.mem.timing.Dead)}
 	return true
 }
 
@@ -47,7 +48,7 @@ func (f *fencer) peer(name string) (p membership.NodeView) {
 // lives reports whether the target of an order has neither been silent for the dead time nor booted. A shorter silence proves nothing: a
 // daemon that is started again makes one, too. This node lives: what is told to a node that was switched off reaches nobody.
 func (f *fencer) lives(o *fenceOrder, a *fencing.Answer) bool {
-	if o.p.Target == f.n.cfg.Name {
+	if o.p.Target == f.n.cfg.Name || f.n.now < f.n.self.leasedUntil(o, a) {
 		return true
 	}
 	p := f.peer(o.p.Target)

@@ -63,6 +63,8 @@ type Config struct {
 	Watchdog time.Duration
 	// SharedDisk says that others end this node by a message on a shared disk, and not by waiting.
 	SharedDisk bool
+	// MoreDisks is how many shared disks this node watches beside the first.
+	MoreDisks int
 	// WatchdogOfSbd says that "crm migrate" has taken the watchdog over from sbd, or is about to.
 	WatchdogOfSbd bool
 	// Resumes says that the process before this one ended less than ResumeWithin ago, in this boot, and was Resumable then.

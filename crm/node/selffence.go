@@ -179,11 +179,33 @@ func (g *selfFence) answered(id replica.RequestID) bool {
 	}
 	asked := g.reads[at].at
 	g.reads = slices.Delete(g.reads, at, at+1)
-	// The other one of two may go on by itself: only the disk says whether it does.
-	if !g.n.cfg.SharedDisk || !g.armed || len(g.n.votes.conf.Voters) > 2 {
+	// The other one of two may fence this node by the disk without the log. Only from Level5 on does it allow for a lease: see leasedUntil.
+	if !g.n.cfg.SharedDisk || !g.armed || len(g.n.votes.conf.Voters) > 2 || g.n.con.state.Feature >= command.Level5 {
 		g.lease(asked)
 	}
 	return true
+}
+
+// leasedUntil is until when the target of a fencing by shared disk may run on by a lease, although the agent has confirmed; 0 = it cannot.
+//
+// A node that cannot read the disk continues by its leases. A fencing that the log has ends those, but one of two voters also fences by its own
+// decision, and the link may return for a moment meanwhile. The other one gets no lease without a raft message to this node. So its
+// watchdog has run out when its time has passed since the last such message.
+func (g *selfFence) leasedUntil(o *fenceOrder, a *fencing.Answer) membership.Instant {
+	n, s := g.n, g.n.con.state
+	m := s.Member(o.p.Target)
+	byDisk := slices.ContainsFunc(n.fences.devices, func(d verify.FenceDevice) bool {
+		return command.ByDisk(d.Agent.Type) && slices.Contains(a.Devices, d.ID)
+	})
+	logged := slices.ContainsFunc(s.Pending, func(p command.Pending) bool { return p.ID == o.p.ID })
+	if m == nil || !byDisk || logged || !n.votes.oneOfTwo(m.Name) || n.fences.bootOf(m.Name) != o.boot {
+		return 0
+	}
+	guard := command.GuardOf(s, m.Name)
+	if said := n.mem.part.said[membership.RaftID(m.RaftID)]; said != 0 && guard.Disk {
+		return said.Add(guard.Within + guard.Within/clockError)
+	}
+	return 0
 }
 
 // lease lets the watchdog be fed for its time from then on, if the cluster counts on this process.
@@ -218,8 +240,9 @@ func (g *selfFence) report() {
 	case n.leaving, g.told != 0 && n.now < g.told.Add(time.Second):
 		return
 	case g.armed && g.withdraws():
+	case n.cfg.MoreDisks > 0 && n.con.state.Feature < command.Level5: // an earlier release would leave its message on one disk only
 	case g.armed:
-		is = command.Guard{Within: 2 * g.time(), Process: uint64(n.cfg.Incarnation), Disk: n.cfg.SharedDisk}
+		is = command.Guard{Within: 2 * g.time(), Process: uint64(n.cfg.Incarnation), Disk: n.cfg.SharedDisk, MoreDisks: n.cfg.MoreDisks}
 	case !n.started, n.now < n.mem.began.Add(2*g.time()):
 		return // what an earlier process has armed may still run
 	}

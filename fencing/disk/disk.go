@@ -48,6 +48,8 @@ const (
 	align   = 4096
 )
 
+var errNoSlot = errors.New("has no slot on the shared device")
+
 // Device is an open shared device.
 type Device struct {
 	file   *os.File
@@ -153,7 +155,7 @@ func (d *Device) Slot(node string, allocate bool) (int, error) {
 		}
 	}
 	if !allocate || free < 0 {
-		return 0, fmt.Errorf("%s has no slot on the shared device", node)
+		return 0, fmt.Errorf("%s %w", node, errNoSlot)
 	}
 	if err := d.Leave(free, Clear, node); err != nil {
 		return 0, err

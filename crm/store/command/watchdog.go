@@ -35,13 +35,18 @@ type Guard struct {
 	Process uint64
 	// Disk: a clear slot on the shared disk allows it to go on, too. So it is not off just because time has passed.
 	Disk bool
+	// MoreDisks is how many shared disks it watches beside the first. It is reported from Level5 on.
+	MoreDisks int
 }
 
-// String gives "MILLISECONDS PROCESS", with " disk" after it for a node that goes by the shared disk.
+// String gives "MILLISECONDS PROCESS", with " disk" after it for a node that goes by the shared disk, or " disk+N" with N more.
 func (g Guard) String() string {
 	text := fmt.Sprintf("%d %x", g.Within.Milliseconds(), g.Process)
 	if g.Disk {
 		text += " disk"
+	}
+	if g.MoreDisks > 0 {
+		text += "+" + strconv.Itoa(g.MoreDisks)
 	}
 	return text
 }
@@ -54,6 +59,9 @@ func parseGuard(text string) Guard {
 		return Guard{}
 	}
 	g := Guard{Within: time.Duration(ms) * time.Millisecond, Disk: by == "disk"}
+	if by == "disk+1" || by == "disk+2" {
+		g.Disk, g.MoreDisks = true, int(by[len(by)-1]-'0')
+	}
 	g.Process, _ = strconv.ParseUint(process, 16, 64) // 0 is no process
 	return g
 }
@@ -93,6 +101,9 @@ func Watchdog(s *State, node string) (time.Duration, bool) {
 // DiskWaitParameter tells DiskAgent how long the watchdog of the target takes, as that has reported it. It waits so long at least.
 const DiskWaitParameter = "target_watchdog"
 
+// DiskCountParameter tells DiskAgent how many disks the target watches, as that has reported it.
+const DiskCountParameter = "target_disks"
+
 // Unguarded names the nodes that may run something and could outlive a fencing by that type of agent. A slot on the shared disk says nothing
 // about that: it stays when the node's watchdog is broken, or it does not look at the disk any more.
 func Unguarded(s *State, agent string) (names []string) {
@@ -102,7 +113,8 @@ func Unguarded(s *State, agent string) (names []string) {
 	for i := range s.Members {
 		m := &s.Members[i]
 		mayRun := m.Incarnation != 0 || len(s.ClaimedOn(m.Name)) > 0 // one that left services behind has disarmed its watchdog
-		if !m.Removed && mayRun && !GuardOf(s, m.Name).Disk {
+		// The agent of sbd does not know how many disks the node watches, and might leave its message on too few.
+		if g := GuardOf(s, m.Name); !m.Removed && mayRun && (!g.Disk || g.MoreDisks > 0 && agent != DiskAgent) {
 			names = append(names, m.Name)
 		}
 	}

@@ -2,10 +2,12 @@ package compat
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,7 +22,7 @@ const fenceDiskMetadata = `<?xml version="1.0"?>
 <vendor-url></vendor-url>
 <parameters>
 <parameter name="action" unique="0" required="1"><getopt mixed="-o, --action=[action]"/><content type="string" default="reboot"/><shortdesc lang="en">Fencing action</shortdesc></parameter>
-<parameter name="devices" unique="0" required="1"><getopt mixed="--devices=[device]"/><content type="string"/><shortdesc lang="en">The shared device, by a path that is the same on all nodes</shortdesc></parameter>
+<parameter name="devices" unique="0" required="1"><getopt mixed="--devices=[device]"/><content type="string"/><shortdesc lang="en">One to three shared devices, separated by commas, by paths that are the same on all nodes</shortdesc></parameter>
 <parameter name="plug" unique="0" required="1" obsoletes="port"><getopt mixed="-n, --plug=[name]"/><content type="string"/><shortdesc lang="en">Name of the node, which is that of its slot</shortdesc></parameter>
 </parameters>
 <actions>
@@ -54,7 +56,7 @@ func fenceDisk(io IO, args []string) int {
 	case args[0] == "create" && (len(args) == 2 || len(args) == 3):
 		err = createDisk(args[1:], force)
 	case args[0] == "list" && len(args) == 2:
-		err = listDisk(io, args[1], true)
+		err = listDisk(io, args[1])
 	case args[0] == "--help" || args[0] == "-h":
 		fmt.Fprint(io.Out, fenceDiskUsage)
 	default:
@@ -89,8 +91,8 @@ func createDisk(args []string, force bool) error {
 
 var diskMessages = map[disk.Message]string{disk.Clear: "clear", disk.Test: "test", disk.Reset: "reset", disk.Off: "off", disk.Exit: "exit", disk.Crash: "crashdump"}
 
-// listDisk shows who has a slot; full adds the messages.
-func listDisk(io IO, path string, full bool) error {
+// listDisk shows the slots with their messages.
+func listDisk(io IO, path string) error {
 	d, err := disk.Open(path)
 	if err != nil {
 		return err
@@ -101,17 +103,14 @@ func listDisk(io IO, path string, full bool) error {
 		return err
 	}
 	for i, name := range names {
-		switch {
-		case name == "":
-		case full:
-			m, from, err := d.Message(i)
-			if err != nil {
-				return err
-			}
-			fmt.Fprintf(io.Out, "%d\t%s\t%s\t%s\n", i, name, diskMessages[m], from)
-		default:
-			fmt.Fprintf(io.Out, "%s,\n", name)
+		if name == "" {
+			continue
 		}
+		m, from, err := d.Message(i)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(io.Out, "%d\t%s\t%s\t%s\n", i, name, diskMessages[m], from)
 	}
 	return nil
 }
@@ -127,49 +126,45 @@ func fenceDiskAgent(io IO) error {
 	if err := in.Err(); err != nil {
 		return err
 	}
-	path, node := set["devices"], set["plug"]
-	if node == "" {
-		node = set["port"]
-	}
-	var message disk.Message
+	node, message := cmp.Or(set["plug"], set["port"]), disk.Reset
 	switch set["action"] {
 	case "metadata":
 		fmt.Fprint(io.Out, fenceDiskMetadata)
 		return nil
-	case "list":
-		return listDisk(io, path, false)
 	case "on":
 		return nil // a node clears its slot when it boots
-	case "monitor", "off", "reboot":
+	case "off":
+		message = disk.Off
+	case "list", "monitor", "reboot":
 	default:
 		return fmt.Errorf("action %q is not known", set["action"])
 	}
-	if path == "" {
+	if set["devices"] == "" {
 		return errors.New("the parameter devices is missing")
 	}
-	d, err := disk.Open(path)
+	paths, err := disk.Paths(set["devices"])
 	if err != nil {
 		return err
 	}
-	defer d.Close()
-	if set["action"] == "monitor" {
-		return nil
+	if set["action"] == "list" || set["action"] == "monitor" {
+		nodes, err := disk.Reachable(paths)
+		if err == nil && len(nodes) > 0 && set["action"] == "list" {
+			_, err = fmt.Fprintln(io.Out, strings.Join(nodes, ",\n")+",")
+		}
+		return err
 	}
-	slot, err := d.Slot(node, false)
-	if err != nil {
-		return err // a node that does not watch the device would not end
-	}
-	message = disk.Reset
-	if set["action"] == "off" {
-		message = disk.Off
+	watched, err := strconv.Atoi(set[command.DiskCountParameter])
+	if err != nil || watched < 1 {
+		watched = len(paths) // it is run by hand
 	}
 	self, _ := os.Hostname()
-	if err := d.Leave(slot, message, self); err != nil {
+	wait, err := disk.Send(paths, watched, node, message, self)
+	if err != nil {
 		return err
 	}
 	// From now on it either reads the message, or cannot read and is reset by its watchdog. That may take longer than a device says which was made anew.
 	own, _ := time.ParseDuration(set[command.DiskWaitParameter])
-	wait := max(d.MsgWait, own)
+	wait = max(wait, own)
 	time.Sleep(wait + wait/200)
 	return nil
 }

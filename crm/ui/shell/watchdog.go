@@ -73,7 +73,7 @@ func watchdogText(st *command.State) string {
 		switch {
 		case command.GuardOf(st, m.Name).Disk:
 			without := "the disk and the cluster"
-			if command.FewMembers(st) {
+			if command.FewMembers(st) && st.Feature < command.Level5 {
 				without = "the disk"
 			}
 			fmt.Fprintf(&b, "Node %s watches the shared disk: it would end at a message there, and reset itself on losing %s\n", m.Name, without)
