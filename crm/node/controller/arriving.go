@@ -27,21 +27,22 @@ func arriving(s *command.State, node string) bool {
 	return false
 }
 
-// stillSending lists the live migrations by which lost nodes may yet bring the resource of an action to its node. A stop or a probe there could
+// stillSending waits for the live migrations by which lost nodes may yet bring the resource of an action to its node. A stop or a probe there could
 // end just before it arrives, and would be believed. So they wait until the source is fenced, or has told its result. Without fencing nothing would end that.
-func (w *walker) stillSending(a *transition.Action) (list []command.Pending) {
-	for _, p := range w.sending {
-		if _, target := migration(&p); a.Resource != nil && p.Resource == a.Resource.ID && target == a.Node {
-			list = append(list, p)
+func (p *pass) stillSending(a *transition.Action) *verdict {
+	var list []command.Pending
+	for _, q := range p.sending {
+		if _, target := migration(&q); a.Resource != nil && q.Resource == a.Resource.ID && target == a.Node {
+			list = append(list, q)
 		}
 	}
-	return list
+	return waitFor(list...)
 }
 
 // lostMigrations are the operations that stillSending is about.
-func (l *Leader) lostMigrations() (list []command.Pending) {
-	for i := range l.state.Pending {
-		if p := &l.state.Pending[i]; p.Task == "migrate_to" && !l.awaited(*p) && cib.IsTrue(cib.EffectiveProperty(l.state.Document, "fencing-enabled")) {
+func (s *situation) lostMigrations() (list []command.Pending) {
+	for i := range s.state.Pending {
+		if p := &s.state.Pending[i]; p.Task == "migrate_to" && !s.awaited(*p) && cib.IsTrue(cib.EffectiveProperty(s.state.Document, "fencing-enabled")) {
 			list = append(list, *p)
 		}
 	}
@@ -51,11 +52,11 @@ func (l *Leader) lostMigrations() (list []command.Pending) {
 // migratedSince reports whether a live migration has brought the node a resource of which the present decision may not know. The next one is
 // due then, or when what is left of the migration has ended.
 func (l *Leader) migratedSince(node string) bool {
-	if l.state.StatusRevision > l.decided && arriving(l.state, node) {
-		l.dirty = true
+	if l.decisions.behind() && arriving(l.state, node) {
+		l.decisions.dirty = true
 		return true
 	}
-	for name := range l.arriving {
+	for name := range l.transitions.arriving {
 		if h := l.state.Document.Status.Node(node).Resource(name); h != nil && h.Active() {
 			return true
 		}
@@ -65,8 +66,8 @@ func (l *Leader) migratedSince(node string) bool {
 
 // sentAway reports whether what the node of an action did last with its resource was to send it to another one by a live migration. When that one
 // has been forgotten since, a decision takes the resource for active here until it is found there.
-func (l *Leader) sentAway(a *transition.Action) bool {
-	h := l.state.Document.Status.Node(a.Node).Resource(a.Resource.ID)
+func (s *situation) sentAway(a *transition.Action) bool {
+	h := s.state.Document.Status.Node(a.Node).Resource(a.Resource.ID)
 	if h == nil {
 		return false
 	}

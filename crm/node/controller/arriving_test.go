@@ -24,7 +24,7 @@ func TestLeader_TargetOfAMigrationStays(t *testing.T) {
 		t.Fatal("n2 may go while vm arrives there")
 	}
 	b.finish("vm_migrate_to_0", 0)
-	if on := (&walker{l: b.l}).occupied("n2"); len(on) > 0 {
+	if on := (&walker{Leader: b.l}).occupied("n2"); len(on) > 0 {
 		t.Errorf("n2 is kept by %+v, although nothing is under way any more", on)
 	}
 }

@@ -131,29 +131,23 @@ func (r *repeats) until(key repeatKey, now time.Duration) time.Duration {
 }
 
 // paused defers an action that has been repeated too often to begin now.
-func (w *walker) paused(a *transition.Action, key repeatKey) bool {
-	at := w.l.repeats.until(key, w.l.now)
-	if at != 0 {
-		w.deferUntil(a, at, WaitsForCalm, "it has been needed again and again on "+a.Node, endsWithPause)
+func (p *pass) paused(a *transition.Action, key repeatKey) *verdict {
+	if at := p.repeats.until(key, p.now); at != 0 {
+		return waitUntil(at, "it has been needed again and again on "+a.Node)
 	}
-	return at != 0
+	return nil
 }
-
-const endsWithPause = `the pause until the next attempt is over; "crm resource cleanup" ends it now`
 
 // fencingPause is how much longer a fencing waits that a failed resource asks for. A resource that fails wherever it comes would otherwise
 // have one node after the other fenced as fast as they boot. The count comes from the log, since the leaders are among those nodes. A node
 // that is lost never waits.
-func (l *Leader) fencingPause(p *command.Pending, wall time.Time) time.Duration {
-	if p.Task != "stonith" || !strings.HasSuffix(p.Reason, failedThere) {
-		return 0
-	}
-	if m := l.state.Node(p.Target); m == nil || !m.Online {
+func (s *situation) fencingPause(p *command.Pending, wall time.Time) time.Duration {
+	if p.Task != "stonith" || !strings.HasSuffix(p.Reason, failedThere) || !s.online(p.Target) {
 		return 0
 	}
 	count, since := 0, fencingWindow
-	for i := range l.state.Fencing {
-		f := &l.state.Fencing[i]
+	for i := range s.state.Fencing {
+		f := &s.state.Fencing[i]
 		// A record from the future is that of a clock which was set back, and must not make the pause longer.
 		if age := wall.Sub(time.UnixMilli(f.Ended)); f.OK && !f.Late && f.Reason == p.Reason && age > -firstFencingPause && age < fencingWindow {
 			count++

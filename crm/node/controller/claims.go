@@ -25,38 +25,37 @@ func unfencedResources(c *model.Cluster) map[string]bool {
 }
 
 // claimed runs the check that every node would run on the action when it applies the dispatch. It defers an action that would be
-// refused, so that the other actions of the dispatch are not refused with it, and reports whether it did.
-func (w *walker) claimed(a *transition.Action, p *command.Pending) bool {
-	if w.check == nil {
-		w.check = w.l.state.NewStartCheck()
+// refused, so that the other actions of the dispatch are not refused with it.
+func (p *pass) claimed(a *transition.Action) *verdict {
+	if p.check == nil {
+		p.check = p.state.NewStartCheck()
 	}
-	p.Unfenced = w.l.unfenced[familyName(p.Resource)]
+	op := p.operation(a)
+	op.Unfenced = p.transitions.facts.unfenced[familyName(op.Resource)]
 	var refused *command.ClaimError
-	if !errors.As(w.check.Admit(p), &refused) {
-		return false
+	if !errors.As(p.check.Admit(op), &refused) {
+		return nil
 	}
-	w.deferAction(a, WaitsForClaim, refused.Error(), "it is stopped or probed there (crm resource refresh), or that node is fenced")
 	// A decision does not count how many instances of a clone may run on nodes that cannot probe it.
 	if !slices.ContainsFunc(refused.Claims, func(c *command.Claim) bool { return c.State == command.ClaimUnprobed }) {
-		w.refused = refused
+		p.refused = refused
 	}
-	return true
+	return wait(refused.Error())
 }
 
 // alarmRefusal calls for an administrator when an action is refused although nothing is under way that could clear the claims. The
 // decision has seen the same claims, so it should not have wanted the action.
 func (w *walker) alarmRefusal() {
-	l := w.l
-	if w.refused == nil || len(w.dispatch.Actions)+len(w.dispatch.Internal) > 0 || slices.ContainsFunc(l.state.Pending, l.awaited) {
+	if w.refused == nil || len(w.dispatch.Actions)+len(w.dispatch.Internal) > 0 || slices.ContainsFunc(w.state.Pending, w.awaited) {
 		return
 	}
-	if l.state.StatusRevision > l.decided {
-		l.dirty = true // the decision may be out of date
+	if w.decisions.behind() {
+		w.decisions.dirty = true // the decision may be out of date
 		return
 	}
-	if text := w.refused.Error(); text != l.alarmed {
-		l.alarmed = text
-		alarm := command.Attribute{Node: l.cfg.Node, Name: command.StartRefusedAttribute, Value: text}
-		l.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{alarm}}, w.wall)
+	if text := w.refused.Error(); text != w.deferrals.alarmed {
+		w.deferrals.alarmed = text
+		alarm := command.Attribute{Node: w.cfg.Node, Name: command.StartRefusedAttribute, Value: text}
+		w.propose(w.wall, &command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{alarm}})
 	}
 }

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -39,63 +40,50 @@ const maxDeferrals = 100
 
 // Deferred lists what the leader wanted at the last Tick and did not begin, at most maxDeferrals, and the number of that list: an equal one
 // has the same.
-func (l *Leader) Deferred() (list []Deferral, number int) { return l.deferred, l.deferrals }
-
-// setDeferred shows a new list.
-func (l *Leader) setDeferred(list []Deferral) {
-	if !slices.Equal(list, l.deferred) {
-		l.deferrals++
-	}
-	l.deferred = list
+func (l *Leader) Deferred() (list []Deferral, number int) {
+	return l.deferrals.list, l.deferrals.number
 }
 
-// waitsForMembers is the deferral of the first decision.
-func (l *Leader) waitsForMembers(wall time.Time) []Deferral {
-	names := l.unseen()
-	if len(names) == 0 {
-		return nil // this node itself is about to be counted in
-	}
-	return []Deferral{{Reason: WaitsForMembers, Text: "never seen since the cluster was started: " + strings.Join(names, ", "),
-		Ends: "they join, or the time is over (property dc-deadtime)", Until: l.wallAt(l.started+l.limits.deadtime, wall)}}
+// deferrals holds what the last walk did not begin, and when the leader has to look at it again.
+type deferrals struct {
+	list    []Deferral
+	number  int           // changes when list does
+	wakeAt  time.Duration // is when the first wait ends by itself; 0 = none does
+	alarmed string        // is the last refusal of a start for which an alarm was raised
 }
 
-// wallAt is the wall time of a monotonic one, in whole seconds so that it stays the same; wall is that of l.now.
-func (l *Leader) wallAt(at time.Duration, wall time.Time) time.Time {
-	return wall.Add(max(0, at-l.now)).UTC().Round(time.Second)
-}
-
-// deferAction notes why an action does not begin.
-func (w *walker) deferAction(a *transition.Action, reason, text, ends string) transition.Outcome {
-	if len(w.deferred) < maxDeferrals {
-		d := Deferral{Operation: a.Task, Node: a.Node, Reason: reason, Text: text, Ends: ends}
-		if a.Resource != nil {
-			d.Resource = a.Resource.ID
-		}
-		w.deferred = append(w.deferred, d)
+// set shows a new list.
+func (d *deferrals) set(list []Deferral) {
+	if !slices.Equal(list, d.list) {
+		d.number++
 	}
-	return transition.Deferred
-}
-
-// deferUntil notes that an action begins at a monotonic time, and has the leader look again then.
-func (w *walker) deferUntil(a *transition.Action, at time.Duration, reason, text, ends string) transition.Outcome {
-	l, known := w.l, len(w.deferred)
-	l.wake(at)
-	out := w.deferAction(a, reason, text, ends)
-	if len(w.deferred) > known {
-		w.deferred[known].Until = l.wallAt(at, w.wall)
-	}
-	return out
+	d.list = list
 }
 
 // wake has the leader look again at a monotonic time at the latest; 0 = never.
-func (l *Leader) wake(at time.Duration) {
-	if at != 0 && (l.calmAt == 0 || at < l.calmAt) {
-		l.calmAt = at
+func (d *deferrals) wake(at time.Duration) { d.wakeAt = earliest(d.wakeAt, at) }
+
+// deferAt notes that a gate has deferred an action.
+func (w *walker) deferAt(g *gate, a *transition.Action, v *verdict) {
+	w.deferrals.wake(v.until)
+	if v.text == "" || len(w.deferred) >= maxDeferrals {
+		return
 	}
+	d := Deferral{Operation: a.Task, Node: a.Node, Reason: g.reason, Text: v.text, Ends: cmp.Or(v.ends, g.ends)}
+	if a.Resource != nil {
+		d.Resource = a.Resource.ID
+	}
+	if v.until != 0 {
+		d.Until = w.wallAt(v.until, w.wall)
+	}
+	w.deferred = append(w.deferred, d)
 }
 
-// deferFor notes that an action waits for the end of operations.
-func (w *walker) deferFor(a *transition.Action, ops ...command.Pending) transition.Outcome {
+// waitFor defers an action until some operations have ended. It lets the action pass if there are none.
+func waitFor(ops ...command.Pending) *verdict {
+	if len(ops) == 0 {
+		return nil
+	}
 	const most = 3
 	var list []string
 	for i := range ops[:min(len(ops), most)] {
@@ -104,8 +92,7 @@ func (w *walker) deferFor(a *transition.Action, ops ...command.Pending) transiti
 	if more := len(ops) - most; more > 0 {
 		list = append(list, fmt.Sprintf("%d more", more))
 	}
-	text := strings.Join(list, ", ")
-	return w.deferAction(a, WaitsForOperation, "under way: "+text, "that has ended")
+	return wait("under way: " + strings.Join(list, ", "))
 }
 
 // describe names an operation under way in words.

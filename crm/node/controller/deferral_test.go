@@ -60,10 +60,10 @@ func TestWalker_DeferUntil(t *testing.T) {
 	full := make([]Deferral, maxDeferrals)
 	a := action(1, "n1", transition.Operation{Task: "start", Key: "web_start_0"})
 	for _, list := range [][]Deferral{nil, full} {
-		w := walker{l: &Leader{}, wall: time.Unix(1000, 0), deferred: list}
-		w.deferUntil(&a, 5*time.Second, WaitsForCalm, "", "")
-		w.deferUntil(&a, 7*time.Second, WaitsForCalm, "", "")
-		if at := w.l.WaitsUntil(); at != 5*time.Second {
+		w := walker{Leader: NewLeader(LeaderConfig{}, 1, 0), wall: time.Unix(1000, 0), deferred: list}
+		w.deferAt(&gate{}, &a, waitUntil(5*time.Second, "a pause"))
+		w.deferAt(&gate{}, &a, waitUntil(7*time.Second, "a pause"))
+		if at := w.WaitsUntil(); at != 5*time.Second {
 			t.Errorf("after %d others: looks again after %v, want 5s", len(list), at)
 		}
 		for i, d := range w.deferred {

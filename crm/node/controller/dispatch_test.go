@@ -52,8 +52,8 @@ func TestLeader_DispatchThatTimedOut(t *testing.T) {
 		b.apply(empty) // says nothing of the next one
 		b.expect("before the next one is applied", b.settle())
 		b.apply(next)
-		if len(b.s.Pending) != 1 || b.s.Pending[0].Key != "b_start_0" || len(b.l.inFlight) != 1 {
-			t.Errorf("pending %v, in flight %v; want the start of b in both", b.s.Pending, b.l.inFlight)
+		if len(b.s.Pending) != 1 || b.s.Pending[0].Key != "b_start_0" || len(b.l.transitions.present.inFlight) != 1 {
+			t.Errorf("pending %v, in flight %v; want the start of b in both", b.s.Pending, b.l.transitions.present.inFlight)
 		}
 	}
 }

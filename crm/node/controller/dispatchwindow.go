@@ -71,12 +71,11 @@ func (h *dispatchWindow) room(node string) int {
 }
 
 // hold notes that an action for the node waits until there is room.
-func (h *dispatchWindow) hold(node string) transition.Outcome {
+func (h *dispatchWindow) hold(node string) {
 	if h.held == nil {
 		h.held = map[string]bool{}
 	}
 	h.held[node] = true
-	return transition.Held
 }
 
 // release offers again what was held for nodes that may have more.

@@ -23,8 +23,8 @@ func TestLeader_HandsOutInLots(t *testing.T) {
 	late.Action.Operation.Attributes = []transition.Attr{{Name: "CRM_meta_start_delay", Value: "60000"}}
 	b.graph = graph(append(list, op(all+1, "other_start_0 n2"), late)...)
 	first := b.settle()
-	if len(first) != maxWindow+2 || b.l.window.nodes["n2"] != 1 {
-		t.Fatalf("%d operations are handed out at first, %v counted; want %d for n1 and 2 for n2, of which 1 counts", len(first), b.l.window.nodes, maxWindow)
+	if len(first) != maxWindow+2 || b.l.dispatcher.window.nodes["n2"] != 1 {
+		t.Fatalf("%d operations are handed out at first, %v counted; want %d for n1 and 2 for n2, of which 1 counts", len(first), b.l.dispatcher.window.nodes, maxWindow)
 	}
 	seen := map[string]bool{}
 	batches := 0

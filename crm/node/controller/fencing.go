@@ -24,6 +24,15 @@ type fencingRetries struct {
 	count  map[string]int           // failures in a row, by target
 }
 
+// applied takes the results of fencings that an entry has recorded.
+func (f *fencingRetries) applied(o *command.Outcome) {
+	for i := range o.Finished {
+		if p := &o.Finished[i]; o.Kind == command.KindResults && p.Task == "stonith" {
+			f.ended(p.Target, p.Expected)
+		}
+	}
+}
+
 // ended takes the end of a fencing.
 func (f *fencingRetries) ended(target string, ok bool) {
 	delete(f.after, target)
@@ -94,18 +103,10 @@ func maxFencingAttempts(doc *cib.Document) int {
 	return 10
 }
 
-// waits reports whether the target must not be fenced yet.
-func (f *fencingRetries) waits(target string) bool {
-	_, wait := f.after[target]
-	return wait
-}
-
 // next is the earliest time at which a target may be fenced again; 0 = none waits.
 func (f *fencingRetries) next() (at time.Duration) {
 	for _, t := range f.after {
-		if at == 0 || t < at {
-			at = t
-		}
+		at = earliest(at, t)
 	}
 	return at
 }
@@ -117,30 +118,30 @@ func fenceOp(a *transition.Action) string {
 }
 
 // comesBy is until when a node that was lost is waited for before it is fenced; 0 = it is not.
-func (l *Leader) comesBy(target string) time.Duration {
-	m := l.state.Member(target)
-	at := slices.IndexFunc(l.view, func(v NodeView) bool { return v.Name == target })
-	if m == nil || m.Online || at < 0 || l.view[at].ComesBy <= l.now {
+func (s *situation) comesBy(target string) time.Duration {
+	m := s.state.Member(target)
+	at := slices.IndexFunc(s.view, func(v NodeView) bool { return v.Name == target })
+	if m == nil || m.Online || at < 0 || s.view[at].ComesBy <= s.now {
 		return 0
 	}
-	return l.view[at].ComesBy
+	return s.view[at].ComesBy
 }
 
 // fencer names the member that is to carry out a fencing; "" = nobody can now.
-func (l *Leader) fencer(target, op string) string {
-	if l.cfg.Fencer == nil {
+func (s *situation) fencer(target, op string) string {
+	if s.cfg.Fencer == nil {
 		return ""
 	}
 	var online []string
-	for _, m := range l.state.Members {
-		if m.Online && !m.Removed && !l.witness(m.Name) {
+	for _, m := range s.state.Members {
+		if m.Online && !m.Removed && !s.witness(m.Name) {
 			online = append(online, m.Name)
 		}
 	}
-	return l.cfg.Fencer(l.state, target, op, online)
+	return s.cfg.Fencer(s.state, target, op, online)
 }
 
 // witness reports whether a member only votes, and runs nothing.
-func (l *Leader) witness(name string) bool {
-	return slices.ContainsFunc(l.state.Document.Config.Nodes, func(n cib.Node) bool { return n.Name == name && n.Witness })
+func (s *situation) witness(name string) bool {
+	return slices.ContainsFunc(s.state.Document.Config.Nodes, func(n cib.Node) bool { return n.Name == name && n.Witness })
 }

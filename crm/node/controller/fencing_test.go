@@ -52,7 +52,7 @@ func TestLeader_FencingRetries(t *testing.T) {
 	b.finish("stonith-n3-reboot", 1)
 	want("after two failures", nil, fencingLongPause)
 	b.graph = &transition.Graph{Synapses: []transition.Synapse{fence, op(2, "a_start_0 n1")}}
-	b.l.dirty = true
+	b.l.decisions.dirty = true
 	want("other work", []string{"a_start_0 n1"}, 0)
 	b.graph = &transition.Graph{Synapses: []transition.Synapse{fence}}
 	b.order("x", "y")

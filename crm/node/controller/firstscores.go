@@ -3,7 +3,6 @@ package controller
 import (
 	"slices"
 
-	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
@@ -14,7 +13,7 @@ import (
 //
 // A failover is not held up, since the instance that takes over was started before the others, or is the only one that starts.
 type firstScores struct {
-	l          *Leader
+	ts         *transitions
 	progress   *transition.Progress
 	transition uint64
 	// held has, for each service that waits, the starts that it waits for. It is nil until the first question.
@@ -39,8 +38,8 @@ type rolePlace struct{ node, colocated string }
 // unsettled finds the promotions of the transition whose place may still change, with the starts that may change it.
 func (f *firstScores) unsettled() map[rolePlace][]command.Pending {
 	starting := map[string][]command.Pending{}
-	for _, p := range f.l.state.Pending {
-		if p.Task == "start" && f.l.awaited(p) && (p.ID.Term != f.l.term || p.ID.Transition < f.transition) {
+	for _, p := range f.ts.state.Pending {
+		if p.Task == "start" && f.ts.awaited(p) && (p.ID.Term != f.ts.term || p.ID.Transition < f.transition) {
 			starting[familyName(p.Resource)] = append(starting[familyName(p.Resource)], p)
 		}
 	}
@@ -56,7 +55,7 @@ func (f *firstScores) unsettled() map[rolePlace][]command.Pending {
 			continue
 		}
 		if rivals := f.startedWith(a, starting[familyName(a.Resource.ID)]); len(rivals) > 0 {
-			place := rolePlace{a.Node, f.l.colocatedWith(a.Resource.ID)}
+			place := rolePlace{a.Node, f.ts.colocatedWith(a.Resource.ID)}
 			places[place] = append(places[place], rivals...)
 		}
 	}
@@ -66,7 +65,7 @@ func (f *firstScores) unsettled() map[rolePlace][]command.Pending {
 // startedWith returns the starts on other nodes that began no later than that of the instance which is to be promoted.
 func (f *firstScores) startedWith(promote *transition.Action, starts []command.Pending) []command.Pending {
 	var own command.ActionID
-	last := command.LastChange(f.l.state.Document.Status.Node(promote.Node).Resource(promote.Resource.ID))
+	last := command.LastChange(f.ts.state.Document.Status.Node(promote.Node).Resource(promote.Resource.ID))
 	if at := slices.IndexFunc(starts, func(p command.Pending) bool { return p.Node == promote.Node }); at >= 0 {
 		own = starts[at].ID
 	} else if last != nil && last.Operation == "start" {
@@ -87,15 +86,7 @@ func (f *firstScores) findFollowers(places map[rolePlace][]command.Pending) {
 			continue
 		}
 		if _, instance := a.Attr("CRM_meta_clone"); !instance {
-			f.held[a.Resource.ID] = places[rolePlace{a.Node, f.l.colocatedWith(a.Resource.ID)}]
+			f.held[a.Resource.ID] = places[rolePlace{a.Node, f.ts.colocatedWith(a.Resource.ID)}]
 		}
 	}
-}
-
-// colocatedWith is the name for all that colocations and groups join with a resource.
-func (l *Leader) colocatedWith(resource string) string {
-	if l.colocations.joined == nil {
-		l.colocations = relateBy(&l.state.Document.Config, cib.Colocation)
-	}
-	return l.colocations.family(resource)
 }

@@ -23,51 +23,52 @@ import (
 
 // stands finds the families for which the transitions under way go on, and ends the others. finished are the results that came since the
 // question was asked.
-func (l *Leader) stands(graph *transition.Graph, finished []command.Finished) {
-	former := l.inTransition
-	l.inTransition, l.arriving = map[string]bool{}, map[string]bool{}
-	arrived := l.arrived(finished)
+func (ts *transitions) stands(graph *transition.Graph, finished []command.Finished) (stale bool) {
+	former := ts.inTransition
+	ts.inTransition, ts.arriving = map[string]bool{}, map[string]bool{}
+	arrived := ts.arrived(finished)
 	for name := range arrived {
-		l.inTransition[name], l.arriving[name], l.dirty = true, true, true
+		ts.inTransition[name], ts.arriving[name] = true, true
 	}
 	wishes := map[string]*wish{}
-	for _, t := range l.tails {
-		l.stillToDo(t, former, arrived, wishes)
+	for _, t := range ts.tails {
+		ts.stillToDo(t, former, arrived, wishes)
 	}
 	if len(wishes) > 0 {
-		l.compare(graph, wishes, finished)
+		ts.compare(graph, wishes, finished)
 	}
-	for _, t := range l.tails {
+	for _, t := range ts.tails {
 		t.progress.Abort()
 		if t.kept == nil {
 			t.kept = map[string]bool{}
 		}
 		var migrating map[string]bool
 		if len(t.kept) > 0 {
-			migrating = l.migrating(t)
+			migrating = ts.migrating(t)
 		}
 		for name := range t.kept {
-			switch w := wishes[l.family(name)]; {
+			switch w := wishes[ts.family(name)]; {
 			case w != nil && w.same():
-				l.inTransition[name] = true
+				ts.inTransition[name] = true
 			case migrating[name]:
-				l.inTransition[name], l.arriving[name] = true, true
+				ts.inTransition[name], ts.arriving[name] = true, true
 			default:
 				delete(t.kept, name)
 			}
 		}
 		t.onlyKept()
 	}
+	return len(arrived) > 0
 }
 
 // onlyKept lets the transition begin nothing any more but for the resources for which it goes on.
-func (t *tail) onlyKept() {
+func (t *run) onlyKept() {
 	t.progress.Keep(func(a *transition.Action) bool { return a.Resource != nil && t.kept[familyName(a.Resource.ID)] })
 }
 
 // arrived are the resources of which an operation of a live migration has ended since the question was asked. The answer found them between two
 // nodes, and may stop them on both: what is left of the migration is done, and where they belong is decided anew.
-func (l *Leader) arrived(finished []command.Finished) map[string]bool {
+func (ts *transitions) arrived(finished []command.Finished) map[string]bool {
 	ended, names := map[string]bool{}, map[string]bool{}
 	for i := range finished {
 		if f := &finished[i]; f.Expected && (f.Task == "stop" || f.Task == "migrate_from") {
@@ -77,8 +78,8 @@ func (l *Leader) arrived(finished []command.Finished) map[string]bool {
 	if len(ended) == 0 {
 		return names
 	}
-	for _, t := range l.tails {
-		for name := range l.migrating(t) {
+	for _, t := range ts.tails {
+		for name := range ts.migrating(t) {
 			if ended[name] {
 				names[name] = true
 			}
@@ -88,14 +89,14 @@ func (l *Leader) arrived(finished []command.Finished) map[string]bool {
 }
 
 // migrating finds the resources that are on their way between two nodes that are there.
-func (l *Leader) migrating(t *tail) map[string]bool {
+func (ts *transitions) migrating(t *run) map[string]bool {
 	names, broken := map[string]bool{}, map[string]bool{}
 	for a, state := range t.progress.All() {
 		if a.Resource == nil || a.Task != "migrate_to" && a.Task != "migrate_from" {
 			continue
 		}
-		switch name, m := familyName(a.Resource.ID), l.state.Node(a.Node); {
-		case m == nil || !m.Online || state == transition.Ended:
+		switch name := familyName(a.Resource.ID); {
+		case !ts.online(a.Node) || state == transition.Ended:
 			broken[name] = true
 		case state == transition.Running, a.Task == "migrate_to" && state == transition.Confirmed:
 			names[name] = true
@@ -116,7 +117,7 @@ func (w *wish) same() bool { return !w.other && w.old == w.new && len(w.running)
 
 // stillToDo finds the resources that a transition has begun something with and not finished it, and what is left to be done for their
 // families. former are those of which older transitions than the last one had to take care; see arrived.
-func (l *Leader) stillToDo(t *tail, former, arrived map[string]bool, wishes map[string]*wish) {
+func (ts *transitions) stillToDo(t *run, former, arrived map[string]bool, wishes map[string]*wish) {
 	if t.progress.Untouched() {
 		t.kept = nil
 		return
@@ -133,7 +134,7 @@ func (l *Leader) stillToDo(t *tail, former, arrived map[string]bool, wishes map[
 			continue
 		}
 		names[name] = true
-		family := l.family(name)
+		family := ts.family(name)
 		begun[family] = begun[family] || arrived[name] || state == transition.Running || state == transition.Confirmed && a.Task == "notify"
 		sent[name] = sent[name] || a.Task == "migrate_to" && state == transition.Confirmed
 		awaited[name] = awaited[name] || (a.Task == "migrate_from" || a.Task == "stop") && state == transition.Waiting
@@ -145,7 +146,7 @@ func (l *Leader) stillToDo(t *tail, former, arrived map[string]bool, wishes map[
 	}
 	t.kept = nil
 	for name := range names {
-		family := l.family(name)
+		family := ts.family(name)
 		if !begun[family] || !open[family] {
 			continue
 		}
@@ -161,16 +162,16 @@ func (l *Leader) stillToDo(t *tail, former, arrived map[string]bool, wishes map[
 }
 
 // compare finds what the new graph wants for the families.
-func (l *Leader) compare(graph *transition.Graph, wishes map[string]*wish, finished []command.Finished) {
+func (ts *transitions) compare(graph *transition.Graph, wishes map[string]*wish, finished []command.Finished) {
 	run := func(p *command.Pending) *wish {
 		if p.Resource == "" || p.Task == "notify" || p.Task == "cancel" || p.IntervalMS > 0 {
 			return nil
 		}
-		return wishes[l.family(p.Resource)]
+		return wishes[ts.family(p.Resource)]
 	}
-	for i := range l.state.Pending {
-		if w := run(&l.state.Pending[i]); w != nil {
-			w.running[hashOfPending(&l.state.Pending[i])]++
+	for i := range ts.state.Pending {
+		if w := run(&ts.state.Pending[i]); w != nil {
+			w.running[hashOfPending(&ts.state.Pending[i])]++
 		}
 	}
 	for i := range finished {
@@ -184,7 +185,7 @@ func (l *Leader) compare(graph *transition.Graph, wishes map[string]*wish, finis
 		if a.Kind == transition.PseudoEvent || a.Resource == nil || a.Task == "notify" || a.Task == "cancel" || number(a, "CRM_meta_interval") > 0 {
 			continue // notifications and monitors follow from the others
 		}
-		w := wishes[l.family(a.Resource.ID)]
+		w := wishes[ts.family(a.Resource.ID)]
 		if w == nil {
 			continue
 		}

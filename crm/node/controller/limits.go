@@ -112,12 +112,11 @@ func migration(p *command.Pending) (source, target string) {
 }
 
 // limited defers an action that one of the limits holds back now. What else a property is to hold back belongs here.
-func (w *walker) limited(a *transition.Action, p *command.Pending) bool {
-	text, property := w.l.limits.full(w.l.state.Document, p, w.l.state.Pending, w.dispatch.Actions)
+func (p *pass) limited(a *transition.Action) *verdict {
+	text, property := p.limits.full(p.state.Document, p.operation(a), p.state.Pending, p.dispatch.Actions)
 	if text == "" {
-		return false
+		return nil
 	}
-	value := cib.EffectiveProperty(w.l.state.Document, property)
-	w.deferAction(a, WaitsForRoom, text, "an operation has ended (property "+property+"="+strconv.Quote(value)+")")
-	return true
+	value := cib.EffectiveProperty(p.state.Document, property)
+	return wait(text).endedBy("an operation has ended (property " + property + "=" + strconv.Quote(value) + ")")
 }

@@ -133,7 +133,7 @@ func (u *unsentNotifications) ofFencing(target string) (list []command.Notificat
 // owe adds the notifications to the dispatch that are to follow the action a, which is dispatched as p.
 func (w *walker) owe(unsent *unsentNotifications, a *transition.Action, p *command.Pending) {
 	switch {
-	case w.l.state.Feature < command.Level4:
+	case w.state.Feature < command.Level4:
 	case a.Fencing() && p.FenceOp != "on":
 		w.dispatch.Notifications = append(w.dispatch.Notifications, unsent.ofFencing(p.Target)...)
 	case changes(p.Task, p.IntervalMS) && notified(p):
@@ -156,7 +156,7 @@ func (w *walker) record(unsent *unsentNotifications, t topic, of []command.Insta
 		w.dispatch.Notifications[at].Of = append(w.dispatch.Notifications[at].Of, of...)
 		return
 	}
-	if !slices.ContainsFunc(w.l.state.Notifications, same) {
+	if !slices.ContainsFunc(w.state.Notifications, same) {
 		n = unsent.of(t, of)
 	}
 	w.dispatch.Notifications = append(w.dispatch.Notifications, n)
@@ -227,19 +227,18 @@ const dueBase = 1 << 29
 // sendDue sends the notifications that no transition is about to send, and withdraws those that nobody needs any more. It is called before
 // the overtaken transitions go on, for the notifications that none of them has, and afterwards with ofTails for what they have left.
 func (w *walker) sendDue(ofTails bool) {
-	l := w.l
-	for i := range l.due {
-		due := &l.due[i]
-		owner := slices.IndexFunc(l.tails, func(t *tail) bool { return due.Term == l.term && t.transition == due.Transition })
+	for i := range w.transitions.facts.due {
+		due := &w.transitions.facts.due[i]
+		owner := slices.IndexFunc(w.transitions.tails, func(t *run) bool { return due.Term == w.term && t.number == due.Transition })
 		if ofTails != (owner >= 0) {
 			continue
 		}
-		at := slices.IndexFunc(l.state.Notifications, func(n command.Notification) bool { return n.Same(due.Notification) })
-		if at < 0 || len(l.state.Notifications[at].Of) != len(due.Of) {
+		at := slices.IndexFunc(w.state.Notifications, func(n command.Notification) bool { return n.Same(due.Notification) })
+		if at < 0 || len(w.state.Notifications[at].Of) != len(due.Of) {
 			continue
 		}
-		to := l.state.Notifications[at].To
-		if ofTails && slices.ContainsFunc(to, func(p command.Pending) bool { return l.tails[owner].kept[familyName(p.Resource)] }) {
+		to := w.state.Notifications[at].To
+		if ofTails && slices.ContainsFunc(to, func(p command.Pending) bool { return w.transitions.tails[owner].kept[familyName(p.Resource)] }) {
 			continue
 		}
 		// The next decision knows better who needs it. Those of a fencing go one after the other.
@@ -249,7 +248,7 @@ func (w *walker) sendDue(ofTails bool) {
 		}
 		if len(due.probes) > 0 {
 			w.holdFamily(due.probes...)
-			l.dirty = l.dirty || !slices.ContainsFunc(due.probes, l.probing)
+			w.decisions.needIf(!slices.ContainsFunc(due.probes, w.transitions.probing))
 			continue
 		}
 		for _, p := range to {
@@ -261,13 +260,11 @@ func (w *walker) sendDue(ofTails bool) {
 // awaitsEarlierStage reports whether a notification of a fencing that was recorded before this one, for the same clone, has yet to reach an
 // instance on a node that is online.
 func (w *walker) awaitsEarlierStage(due *dueNotification) bool {
-	l := w.l
 	waits := func(p command.Pending) bool {
-		m := l.state.Node(p.Node)
-		return m != nil && m.Online && l.family(p.Resource) == l.family(due.To[0].Resource)
+		return w.online(p.Node) && w.family(p.Resource) == w.family(due.To[0].Resource)
 	}
-	for i := range l.state.Notifications {
-		n := &l.state.Notifications[i]
+	for i := range w.state.Notifications {
+		n := &w.state.Notifications[i]
 		if n.Same(due.Notification) {
 			break
 		}
@@ -279,14 +276,14 @@ func (w *walker) awaitsEarlierStage(due *dueNotification) bool {
 }
 
 // probing reports whether a probe has no result yet.
-func (l *Leader) probing(p command.Pending) bool {
-	return slices.ContainsFunc(l.state.Pending, func(q command.Pending) bool { return q.Same(&p) }) ||
-		l.progress.Undone(func(a *transition.Action) bool { return probe(a) && a.Node == p.Node && a.Resource.ID == p.Resource })
+func (ts *transitions) probing(p command.Pending) bool {
+	return slices.ContainsFunc(ts.state.Pending, func(q command.Pending) bool { return q.Same(&p) }) ||
+		ts.present.progress.Undone(func(a *transition.Action) bool { return probe(a) && a.Node == p.Node && a.Resource.ID == p.Resource })
 }
 
 // sendTo sends a due notification to one receiver.
 func (w *walker) sendTo(due *dueNotification, p command.Pending) {
-	l, d := w.l, &w.dispatch
+	d := &w.dispatch
 	if w.samePending(&p) != nil || slices.ContainsFunc(d.Actions, func(q command.Pending) bool { return q.Same(&p) }) {
 		return
 	}
@@ -294,31 +291,31 @@ func (w *walker) sendTo(due *dueNotification, p command.Pending) {
 		d.Withdrawn = append(d.Withdrawn, p)
 		return
 	}
-	m := l.state.Node(p.Node)
+	m := w.state.Node(p.Node)
 	if m == nil || !m.Online {
 		return // it gets the notification if it comes back before anything else happens to the clone
 	}
-	full, _ := l.limits.full(l.state.Document, &p, l.state.Pending, d.Actions)
-	pause := l.repeats.until(repeatKeyOf(&p), l.now)
-	if full != "" || pause != 0 || !w.hasRoom() || l.tailOffers(&p) {
-		l.wake(pause)
+	full, _ := w.limits.full(w.state.Document, &p, w.state.Pending, d.Actions)
+	pause := w.repeats.until(repeatKeyOf(&p), w.now)
+	if full != "" || pause != 0 || !w.hasRoom() || w.transitions.tailOffers(&p) {
+		w.deferrals.wake(pause)
 		w.holdFamily(p)
 		return
 	}
 	p.Attributes = maps.Clone(p.Attributes)
 	maps.Copy(p.Attributes, due.Data)
 	narrow(&p, func(x command.Instance) bool { return slices.Contains(due.done, x) })
-	l.dueSent++
-	p.ID, p.Incarnation = command.ActionID{Term: l.term, Transition: l.transition, Action: dueBase + l.dueSent%dueBase}, m.Incarnation
+	w.dispatcher.dueSent++
+	p.ID, p.Incarnation = command.ActionID{Term: w.term, Transition: w.transitions.present.number, Action: dueBase + w.dispatcher.dueSent%dueBase}, m.Incarnation
 	d.Actions = append(d.Actions, p)
 }
 
 // tailOffers reports whether an overtaken transition sends the notification as soon as nothing holds it back any more.
-func (l *Leader) tailOffers(p *command.Pending) bool {
+func (ts *transitions) tailOffers(p *command.Pending) bool {
 	if notifyType(p) == "pre" {
 		return false // only those after an operation outlast their transition
 	}
-	for _, t := range l.tails {
+	for _, t := range ts.tails {
 		for a, state := range t.progress.All() {
 			if state == transition.Waiting && a.Task == "notify" && a.Kind == transition.ResourceOp && sameAction(a, p) && t.progress.Ready(a.Number) {
 				return true
@@ -334,7 +331,7 @@ func (w *walker) holdFamily(ops ...command.Pending) {
 		w.notifying = map[string][]command.Pending{}
 	}
 	for _, p := range ops {
-		family := w.l.family(p.Resource)
+		family := w.family(p.Resource)
 		w.notifying[family] = append(w.notifying[family], p)
 	}
 }
@@ -342,24 +339,25 @@ func (w *walker) holdFamily(ops ...command.Pending) {
 // holdForNotifications does that for the post-notifications among operations that are under way.
 func (w *walker) holdForNotifications(list []command.Pending) {
 	for i := range list {
-		if p := &list[i]; p.Task == "notify" && notifyType(p) == "post" && w.l.awaited(*p) {
+		if p := &list[i]; p.Task == "notify" && notifyType(p) == "post" && w.awaited(*p) {
 			w.holdFamily(*p)
 		}
 	}
 }
 
-// awaitsNotifications lists what an action has to wait for by holdFamily. The operations of its own transition are left to its graph, and
+// awaitsNotifications waits for what holdFamily has noted. The operations of an action's own transition are left to its graph, and
 // a post-notification waits for no other.
-func (w *walker) awaitsNotifications(a *transition.Action, own map[command.ActionID]int) (list []command.Pending) {
-	if w.notifying == nil || a.Resource == nil || !changes(a.Task, 0) && !recurring(a) && !preNotification(a) {
+func (p *pass) awaitsNotifications(a *transition.Action) *verdict {
+	if p.notifying == nil || a.Resource == nil || !changes(a.Task, 0) && !recurring(a) && !preNotification(a) {
 		return nil
 	}
-	for _, p := range w.notifying[w.l.family(a.Resource.ID)] {
-		if _, mine := own[p.ID]; !mine {
-			list = append(list, p)
+	var list []command.Pending
+	for _, q := range p.notifying[p.family(a.Resource.ID)] {
+		if _, mine := p.inFlight[q.ID]; !mine {
+			list = append(list, q)
 		}
 	}
-	return list
+	return waitFor(list...)
 }
 
 func preNotification(a *transition.Action) bool {

@@ -30,6 +30,11 @@ type Answer struct {
 	Changes  []string // what the decision changes, in words
 
 	progress *transition.Progress
+	decisionFacts
+}
+
+// decisionFacts are what the leader keeps of a decision beside its graph.
+type decisionFacts struct {
 	reasons  map[int]string  // of actions, by number
 	unfenced map[string]bool // see unfencedResources
 	units    map[string]bool // see managedUnits

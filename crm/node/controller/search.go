@@ -16,7 +16,7 @@ const searchPause = 2 * time.Second
 // search are the probes that are under way or begin now. When the process of a node has started anew, its resources are found one after the
 // other. What relies on one that is not found yet would be stopped for nothing, and the node would look empty, so that others would be moved to it.
 type search struct {
-	l        *Leader
+	ts       *transitions
 	p        *transition.Progress
 	begun    bool
 	all      []command.Pending
@@ -24,31 +24,30 @@ type search struct {
 	sick     map[string]bool              // families with a resource that has failed
 }
 
-// holds lists the probes that a takes something away without waiting for.
-func (s *search) holds(a *transition.Action) (on []command.Pending) {
+// holds lists the probes that a takes something away without waiting for, and until when if the wait ends by itself.
+func (s *search) holds(a *transition.Action) (on []command.Pending, until time.Duration) {
 	if task := leadsTo(a); a.Resource == nil || task != "stop" && task != "demote" && task != "migrate_to" {
-		return nil
+		return nil, 0
 	}
 	if !s.begun {
 		s.begin()
 	}
 	if len(s.all) == 0 {
-		return nil
+		return nil, 0
 	}
-	l, family, name := s.l, s.l.family(a.Resource.ID), familyName(a.Resource.ID)
+	family, name := s.ts.family(a.Resource.ID), familyName(a.Resource.ID)
 	for _, q := range s.families[family] {
 		if familyName(q.Resource) != name {
 			on = append(on, q)
 		}
 	}
 	if a.Task == "notify" {
-		return on // it may be about a lost node, whose recovery waits for nothing that is not related
+		return on, 0 // it may be about a lost node, whose recovery waits for nothing that is not related
 	}
-	if until := l.searchedAt + searchPause; len(on) == 0 && l.now < until && !s.failed(family) {
-		on = s.all
-		l.wake(until)
+	if until = s.ts.searchedAt + searchPause; len(on) == 0 && s.ts.now < until && !s.failed(family) {
+		return s.all, until
 	}
-	return on
+	return on, 0
 }
 
 // begin finds the probes of the transition and of the present one, if that is another. Those that wait for something do not count: it may be the
@@ -56,8 +55,8 @@ func (s *search) holds(a *transition.Action) (on []command.Pending) {
 func (s *search) begin() {
 	s.begun, s.families = true, map[string][]command.Pending{}
 	s.add(s.p)
-	if s.p != s.l.progress {
-		s.add(s.l.progress)
+	if s.p != s.ts.present.progress {
+		s.add(s.ts.present.progress)
 	}
 }
 
@@ -66,9 +65,9 @@ func (s *search) add(p *transition.Progress) {
 		if !probe(a) {
 			continue
 		}
-		if m := s.l.state.Node(a.Node); m != nil && m.Online { // the node answers, or is fenced
+		if s.ts.online(a.Node) { // the node answers, or is fenced
 			// Enough to name it: there may be thousands, and they are listed in each walk.
-			family, q := s.l.family(a.Resource.ID), command.Pending{Task: a.Task, Key: a.Key, Node: a.Node, Resource: a.Resource.ID}
+			family, q := s.ts.family(a.Resource.ID), command.Pending{Task: a.Task, Key: a.Key, Node: a.Node, Resource: a.Resource.ID}
 			s.families[family] = append(s.families[family], q)
 			s.all = append(s.all, q)
 		}
@@ -79,12 +78,12 @@ func (s *search) add(p *transition.Progress) {
 func (s *search) failed(family string) bool {
 	if s.sick == nil {
 		s.sick = map[string]bool{}
-		for i := range s.l.state.Document.Status.Nodes {
-			list := s.l.state.Document.Status.Nodes[i].History
+		for i := range s.ts.state.Document.Status.Nodes {
+			list := s.ts.state.Document.Status.Nodes[i].History
 			for h := range list {
 				for k := range list[h].Operations {
 					if op := &list[h].Operations[k]; failure(op) && !strings.HasSuffix(op.ID, "_last_failure_0") { // that one is a former failure
-						s.sick[s.l.family(list[h].ID)] = true
+						s.sick[s.ts.family(list[h].ID)] = true
 					}
 				}
 			}

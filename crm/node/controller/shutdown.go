@@ -9,15 +9,13 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 )
 
-// shutdowns holds, for each process that is leaving, when the leader asks for its fencing (shutdown-escalation). The time is monotonic,
-// and a new leader counts from the start: no clock that jumps can cut a shutdown short.
-type shutdowns map[leaver]shutdown
-
 type leaver struct {
 	node        string
 	incarnation uint64
 }
 
+// shutdown says when the leader asks for the fencing of a process that is leaving (shutdown-escalation). The time is monotonic,
+// and a new leader counts from the start: no clock that jumps can cut a shutdown short.
 type shutdown struct {
 	since time.Duration // when the leader saw it first
 	again time.Duration // not before: a proposal may have been lost
@@ -31,68 +29,69 @@ func (s shutdown) due(limit time.Duration) time.Duration { return max(s.since+li
 
 // escalate asks for the fencing of nodes that take too long to stop. Ending the daemon instead would leave its services running
 // unwatched. The caller sees to it that no fact about nodes is under way, so the request cannot reach a node that has just left.
-func (l *Leader) escalate(wall time.Time) {
-	before := l.shutdowns
-	l.shutdowns = nil
-	if l.limits.shutdown == 0 {
-		return
+func (r *roster) escalate() (requests []*command.Entry) {
+	before := r.shutdowns
+	r.shutdowns = nil
+	if r.limits.shutdown == 0 {
+		return nil
 	}
-	for i := range l.view {
-		v := &l.view[i]
-		if !v.Reachable || !v.Leaving || !l.isLeaving(v.Name) {
+	for i := range r.view {
+		v := &r.view[i]
+		if !v.Reachable || !v.Leaving || !r.isLeaving(v.Name) {
 			continue
 		}
 		who := leaver{v.Name, v.Incarnation}
 		s, known := before[who]
 		if !known {
-			s.since = l.now
+			s.since = r.now
 		}
-		s.asked = s.asked || fencingAsked(l.state.Document.Status.Node(v.Name))
-		if !s.asked && l.now >= s.due(l.limits.shutdown) {
-			s.again = l.now + escalateRetry
-			l.propose(&command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{{Node: v.Name, Name: "terminate", Value: "true"}}}, wall)
+		s.asked = s.asked || fencingAsked(r.state.Document.Status.Node(v.Name))
+		if !s.asked && r.now >= s.due(r.limits.shutdown) {
+			s.again = r.now + escalateRetry
+			requests = append(requests, &command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{{Node: v.Name, Name: "terminate", Value: "true"}}})
 		}
-		if l.shutdowns == nil {
-			l.shutdowns = shutdowns{}
+		if r.shutdowns == nil {
+			r.shutdowns = map[leaver]shutdown{}
 		}
-		l.shutdowns[who] = s
+		r.shutdowns[who] = s
 	}
+	return requests
 }
 
-// next is the first time after now at which escalate has something to do; 0 = none.
-func (all shutdowns) next(now, limit time.Duration) (first time.Duration) {
-	for _, s := range all {
-		if at := s.due(limit); !s.asked && at > now && (first == 0 || at < first) {
-			first = at
+// nextEscalation is the next time at which escalate has something to do; 0 = none.
+func (r *roster) nextEscalation() (first time.Duration) {
+	for _, s := range r.shutdowns {
+		if at := s.due(r.limits.shutdown); !s.asked && at > r.now {
+			first = earliest(first, at)
 		}
 	}
 	return first
 }
 
 // noteStopping remembers the processes that an entry asks to leave.
-func (l *Leader) noteStopping(o *command.Outcome) {
+func (r *roster) noteStopping(o *command.Outcome) {
 	if o.Kind != command.KindNodes || o.Entry == nil {
 		return
 	}
 	for _, f := range o.Entry.Nodes.Facts {
 		if f.Change == command.NodeLeaving && f.Incarnation != 0 {
-			if l.stopping == nil {
-				l.stopping = map[leaver]bool{}
+			if r.stopping == nil {
+				r.stopping = map[leaver]bool{}
 			}
-			l.stopping[leaver{f.Name, f.Incarnation}] = true
+			r.stopping[leaver{f.Name, f.Incarnation}] = true
 		}
 	}
 }
 
 // stopsWithAll reports whether a node leaves because the whole cluster is being stopped.
-func (l *Leader) stopsWithAll(name string) bool {
-	m := l.state.Member(name)
-	return m != nil && l.stopping[leaver{name, m.Incarnation}]
+func (r *roster) stopsWithAll(name string) bool {
+	m := r.state.Member(name)
+	return m != nil && r.stopping[leaver{name, m.Incarnation}]
 }
 
 // hasLeftInOrder reports whether a member was released and is still there. As the leader it goes on deciding, for those that stop with it.
-func (l *Leader) hasLeftInOrder(m *command.Member) bool {
-	return m.Incarnation == 0 && slices.ContainsFunc(l.view, func(v NodeView) bool { return v.Name == m.Name && v.Leaving })
+func (r *roster) hasLeftInOrder(m *command.Member) bool {
+	return m.Incarnation == 0 && slices.ContainsFunc(r.view, func(v NodeView) bool { return v.Name == m.Name && v.Leaving })
 }
 
 func fencingAsked(st *cib.NodeState) bool {
@@ -116,9 +115,9 @@ func fenceLeaving(doc *cib.Document) *cib.Document {
 
 // othersLeave reports whether another node is leaving and is not let go by the present decision. The leader goes after
 // those: a node whose leave nobody records cannot disarm its watchdog while it has services that are to run on.
-func (l *Leader) othersLeave() bool {
-	return slices.ContainsFunc(l.view, func(v NodeView) bool {
-		m := l.state.Member(v.Name)
-		return v.Name != l.cfg.Node && v.Reachable && v.Leaving && m != nil && m.Online && !slices.Contains(l.left, v.Name)
+func (r *roster) othersLeave() bool {
+	return slices.ContainsFunc(r.view, func(v NodeView) bool {
+		m := r.state.Member(v.Name)
+		return v.Name != r.cfg.Node && v.Reachable && v.Leaving && m != nil && m.Online && !slices.Contains(r.left, v.Name)
 	})
 }

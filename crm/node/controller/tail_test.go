@@ -27,8 +27,8 @@ func TestLeader_NotifiesOfAnOvertakenTransition(t *testing.T) {
 	b.expect("promoted", b.settle(), "r_notify_0 n2")
 	b.finish("r_notify_0", 0)
 	b.expect("at the end", b.settle())
-	if len(b.l.tails) != 0 {
-		t.Errorf("%d overtaken transitions are kept", len(b.l.tails))
+	if len(b.l.transitions.tails) != 0 {
+		t.Errorf("%d overtaken transitions are kept", len(b.l.transitions.tails))
 	}
 }
 
@@ -55,7 +55,7 @@ func TestLeader_ForgetsNotificationsOfLostNodes(t *testing.T) {
 	b.expect("promoted", b.settle())
 	b.change()
 	b.settle()
-	if len(b.l.tails) != 0 {
-		t.Errorf("%d overtaken transitions are kept", len(b.l.tails))
+	if len(b.l.transitions.tails) != 0 {
+		t.Errorf("%d overtaken transitions are kept", len(b.l.transitions.tails))
 	}
 }

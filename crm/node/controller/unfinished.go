@@ -21,35 +21,34 @@ const orphanMargin = 10 * time.Second
 
 // awaitsOrphan defers the notification a while an operation that it tells of may be running for an earlier process of its node. That is over
 // when the result or the answer to a probe is recorded, and at the latest after its timeout.
-func (w *walker) awaitsOrphan(a *transition.Action) bool {
-	s := w.l.state
+func (p *pass) awaitsOrphan(a *transition.Action) *verdict {
+	s := p.state
 	if len(s.Orphans) == 0 || a.Task != "notify" {
-		return false
+		return nil
 	}
 	operation := attributesOf(a)(notifyPrefix + "operation")
 	for _, x := range listed(operation, attributesOf(a)) {
 		for i := range s.Orphans {
-			p := &s.Orphans[i]
-			left := time.Unix(p.Since, 0).Add(time.Duration(p.TimeoutMS)*time.Millisecond + orphanMargin).Sub(w.wall)
-			if isOf(p, operation, x) && left > 0 && s.Document.Status.Node(p.Node).Resource(p.Resource) == nil {
-				w.deferUntil(a, w.l.now+left, WaitsForOperation, "it may be under way: "+describe(p), "that has ended")
-				return true
+			op := &s.Orphans[i]
+			left := time.Unix(op.Since, 0).Add(time.Duration(op.TimeoutMS)*time.Millisecond + orphanMargin).Sub(p.wall)
+			if isOf(op, operation, x) && left > 0 && s.Document.Status.Node(op.Node).Resource(op.Resource) == nil {
+				return waitUntil(p.now+left, "it may be under way: "+describe(op))
 			}
 		}
 	}
-	return false
+	return nil
 }
 
 // announces leaves out of a pre-notification the operations that have begun on nodes which are lost: they were announced before they began.
 // It reports whether p has anything left to say, which any other operation has.
-func (l *Leader) announces(p *command.Pending) bool {
+func (s *situation) announces(p *command.Pending) bool {
 	if p.Task != "notify" || notifyType(p) != "pre" {
 		return true
 	}
 	operation := notifyOperation(p)
 	begun := func(x command.Instance) bool {
-		m := l.state.Node(x.Node)
-		return m != nil && !m.Online && slices.ContainsFunc(l.state.Pending, func(q command.Pending) bool { return isOf(&q, operation, x) })
+		m := s.state.Node(x.Node)
+		return m != nil && !m.Online && slices.ContainsFunc(s.state.Pending, func(q command.Pending) bool { return isOf(&q, operation, x) })
 	}
 	if !slices.ContainsFunc(listed(operation, func(name string) string { return p.Attributes[name] }), begun) {
 		return true

@@ -18,30 +18,30 @@ type hearsay struct {
 const lossDelay = 100 * time.Millisecond
 
 // unheard finds such resources, by their family; nil = there are none.
-func (l *Leader) unheard() (families map[string][]hearsay) {
+func (ts *transitions) unheard() (families map[string][]hearsay) {
 	add := func(node string, until time.Duration) {
-		st := l.state.Document.Status.Node(node)
+		st := ts.state.Document.Status.Node(node)
 		for i := 0; st != nil && i < len(st.History); i++ {
 			if h := &st.History[i]; h.Active() {
 				if families == nil {
 					families = map[string][]hearsay{}
 				}
-				family := l.family(h.ID)
-				families[family] = append(families[family], hearsay{familyName(h.ID), node, max(until, l.now+lossDelay)})
+				family := ts.family(h.ID)
+				families[family] = append(families[family], hearsay{familyName(h.ID), node, max(until, ts.now+lossDelay)})
 			}
 		}
 	}
 	var members []string
-	for _, v := range l.view {
+	for _, v := range ts.view {
 		if v.Reachable || !v.Cut && v.ComesBy == 0 && v.Incarnation == 0 {
 			continue
 		}
-		if m := l.state.Member(v.Name); m != nil && m.Online && m.Incarnation != v.Incarnation {
+		if m := ts.state.Member(v.Name); m != nil && m.Online && m.Incarnation != v.Incarnation {
 			add(v.Name, v.ComesBy)
 			members = append(members, v.Name)
 		}
 	}
-	for _, r := range l.state.Remotes { // until it is connected again or given up
+	for _, r := range ts.state.Remotes { // until it is connected again or given up
 		if !r.Vacant() && !r.Absent && (!r.Node.Online || slices.Contains(members, r.Relay)) {
 			add(r.Node.Name, 0)
 		}
@@ -50,16 +50,15 @@ func (l *Leader) unheard() (families map[string][]hearsay) {
 }
 
 // reliesOnHearsay defers an action that brings a resource up while it is not known whether a related one still runs.
-func (w *walker) reliesOnHearsay(a *transition.Action) bool {
-	if w.unheard == nil || !buildsUp(a) || recurring(a) {
-		return false
+func (p *pass) reliesOnHearsay(a *transition.Action) *verdict {
+	if p.unheard == nil || !buildsUp(a) || recurring(a) {
+		return nil
 	}
-	for _, h := range w.unheard[w.l.family(a.Resource.ID)] {
+	for _, h := range p.unheard[p.family(a.Resource.ID)] {
 		if h.resource != familyName(a.Resource.ID) {
-			w.deferUntil(a, h.until, WaitsForMembers, h.resource+" was last known to run on "+h.node+", which has not joined since it or "+w.l.cfg.Node+" was started",
-				h.node+" joins, or is fenced when the time is over")
-			return true
+			return waitUntil(h.until, h.resource+" was last known to run on "+h.node+", which has not joined since it or "+p.cfg.Node+" was started").
+				endedBy(h.node + " joins, or is fenced when the time is over")
 		}
 	}
-	return false
+	return nil
 }

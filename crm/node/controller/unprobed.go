@@ -40,9 +40,12 @@ func unprobedSecrets(s *command.State, d *policy.Decision) (numbers map[int]bool
 }
 
 // assumeStopped takes the place of such a probe.
-func (w *walker) assumeStopped(a *transition.Action) transition.Outcome {
+func (p *pass) assumeStopped(a *transition.Action) *verdict {
+	if !p.transitions.facts.unprobed[a.Number] {
+		return nil
+	}
 	r := a.Resource
-	w.dispatch.Internal = append(w.dispatch.Internal, command.InternalAction{Task: command.TaskAssumeStopped, Resource: r.ID, Node: a.Node,
+	p.dispatch.Internal = append(p.dispatch.Internal, command.InternalAction{Task: command.TaskAssumeStopped, Resource: r.ID, Node: a.Node,
 		Class: r.Class, Provider: r.Provider, Type: r.Type})
-	return transition.Done
+	return done
 }

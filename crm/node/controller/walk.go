@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +12,7 @@ import (
 
 // walker is one walk through the transitions under way: what begins, and what does not and why.
 type walker struct {
-	l         *Leader
+	*Leader
 	wall      time.Time
 	dispatch  command.Dispatch
 	deferred  []Deferral
@@ -27,251 +26,133 @@ type walker struct {
 	all       bool                         // what has the highest priority begins at any time, the rest only when no newer decision is due
 }
 
-// walk starts every action of the present transition that may start now.
+// walk starts every action of the transitions that may start now.
 func (l *Leader) walk(wall time.Time) {
-	if l.progress == nil || l.outstanding != nil {
+	ts := &l.transitions
+	if ts.present.progress == nil || l.dispatcher.outstanding != nil {
 		return
 	}
-	l.calmAt = 0
-	if !l.fresh && len(l.graph.Synapses)+len(l.tails)+len(l.left)+len(l.deferred)+len(l.due) == 0 {
+	l.deferrals.wakeAt = 0
+	if !ts.fresh && ts.size+len(ts.tails)+len(l.roster.left)+len(l.deferrals.list)+len(ts.facts.due) == 0 {
 		return // a cluster at rest
 	}
-	w := walker{l: l, wall: wall, handing: map[string]int{}, unheard: l.unheard(), sending: l.lostMigrations(), all: l.fresh || !l.dirty && !l.configured && l.asked == nil}
+	w := walker{Leader: l, wall: wall, handing: map[string]int{}, unheard: ts.unheard(), sending: l.lostMigrations(), all: ts.fresh || l.decisions.settled()}
 	w.sendDue(false)
 	w.holdForNotifications(l.state.Pending)
 	w.holdForNotifications(w.dispatch.Actions)
 	sent := len(w.dispatch.Actions)
-	for _, t := range l.tails {
-		w.pass(t.progress, t.transition, t.inFlight, t.kept)
+	for _, t := range ts.tails {
+		w.walkRun(t)
 		if w.all {
-			l.release(t)
+			l.decisions.needIf(ts.release(t))
 		}
 	}
 	if w.all {
-		l.fresh = false
+		ts.fresh = false
 		w.sendDue(true)
 		w.holdForNotifications(w.dispatch.Actions[sent:])
-		w.pass(l.progress, l.transition, l.inFlight, nil)
-		l.setDeferred(w.deferred)
+		w.walkRun(&ts.present)
+		l.deferrals.set(w.deferred)
 	}
 	w.alarmRefusal()
-	l.releaseLeft(wall)
-	d := &w.dispatch
-	if len(d.Actions)+len(d.Internal)+len(d.Withdrawn) == 0 {
-		return
+	l.propose(wall, l.roster.release())
+	if d := &w.dispatch; len(d.Actions)+len(d.Internal)+len(d.Withdrawn) > 0 {
+		l.dispatcher.outstanding = l.sendDispatch(d, wall)
 	}
-	l.outstanding = l.sendDispatch(d, wall)
 }
 
-// releaseLeft records that nodes which were asked to stop run nothing any more, so that they may go.
-func (l *Leader) releaseLeft(wall time.Time) {
-	var facts []command.NodeFact
-	for _, name := range l.left {
-		if name == l.cfg.Node && l.othersLeave() {
-			continue // their leave brings the next decision
-		}
-		if m := l.state.Member(name); m != nil && m.Incarnation != 0 {
-			facts = append(facts, command.NodeFact{Name: name, Change: command.NodeLeft, Incarnation: m.Incarnation})
-		}
-	}
-	l.left = nil
-	if len(facts) == 0 || l.nodesAsked {
-		return
-	}
-	l.nodesAsked = true
-	l.propose(&command.Entry{Kind: command.KindNodes, Nodes: &command.Nodes{Facts: facts}}, wall)
-}
+// family is the name for all that is related to a resource.
+func (w *walker) family(resource string) string { return w.transitions.family(resource) }
 
 // maxBatch bounds the actions of one log entry; more go into the next one.
 const maxBatch = 512
 
 // hasRoom reports whether the dispatch can take one more action.
 func (w *walker) hasRoom() bool {
-	return len(w.dispatch.Actions) < maxBatch && len(w.l.state.Pending)+len(w.dispatch.Actions) < command.MaxPending
+	return len(w.dispatch.Actions) < maxBatch && len(w.state.Pending)+len(w.dispatch.Actions) < command.MaxPending
 }
 
-// pass begins what can begin of a transition. kept are the resources for which an overtaken one goes on.
-func (w *walker) pass(p *transition.Progress, number uint64, inFlight map[command.ActionID]int, kept map[string]bool) {
-	l, d := w.l, &w.dispatch
-	last := false // all that can begin has begun
-	undone := w.undone()
-	search := search{l: l, p: p}
-	scores := firstScores{l: l, progress: p, transition: number}
-	unsent := unsentNotifications{progress: p, term: l.term, transition: number}
-	present := number == l.transition
-	l.window.release(p)
-	// Where a transition takes several lots, probes and monitors that nothing waits for get the room that is left. A node that joins during a
-	// recovery is asked for every resource, and the services that are down must not wait for that.
-	urgent := present && len(l.graph.Synapses) > maxWindow
-	fire := func(a *transition.Action, synapse int) transition.Outcome {
-		if urgent && a.Task == "monitor" && !p.Awaited(synapse) {
-			return transition.Deferred
-		}
-		if a.Kind == transition.PseudoEvent {
-			return transition.Done
-		}
-		if !w.hasRoom() {
-			n := len(l.state.Pending) + len(d.Actions)
-			return w.deferAction(a, WaitsForRoom, fmt.Sprintf("%d operations are under way", n), "some of them have ended")
-		}
-		stands := a.Resource != nil && kept[familyName(a.Resource.ID)]
-		switch {
-		case a.Resource == nil:
-		case present && l.inTransition[familyName(a.Resource.ID)]:
-			return transition.Deferred // an older transition does it
-		case stands && !w.all && a.Task != "notify":
-			return transition.Deferred
-		case l.notices.knows(a):
-			return transition.Done
-		}
-		if a.Kind == transition.ClusterOp && !a.Fencing() {
-			if a.Task == "lrm_delete" || a.Task == "clear_failcount" && l.state.Clears(a.Node, a.Resource.ID) {
-				return w.internal(a)
-			}
-			if a.Task == "do_shutdown" {
-				// What runs on a node is known once its probes have answered, and the order of the graph has only
-				// the stops of what is known. So a node may go when nothing else is to be done on it.
-				if on := w.occupied(a.Node); !last || len(on) > 0 {
-					return w.deferFor(a, on...)
-				}
-				if l.migratedSince(a.Node) {
-					return w.deferAction(a, WaitsForOperation, "a live migration has brought a service to "+a.Node, "that service has left it again")
-				}
-				if left := l.state.ForgottenByLeave(a.Node); len(left) > 0 && !l.stopsWithAll(a.Node) {
-					return w.deferAction(a, WaitsForOperation, left[0]+" would start a second time, since the cluster cannot record yet that it runs on",
-						"the maintenance of "+a.Node+" ends, or the upgrade is finished")
-				}
-				l.left = append(l.left, a.Node)
-			}
-			return transition.Done
-		}
-		if a.Task == "delete" {
-			return w.internal(a)
-		}
-		if l.unprobed[a.Number] && present {
-			return w.assumeStopped(a)
-		}
-		if withheld(l.state, a) {
-			return w.deferAction(a, WaitsForTakeover, "the cluster is held for a move from or to Pacemaker", "that has ended (crm migrate status)")
-		}
-		if to := a.Node; !a.Fencing() && l.window.room(to) <= w.handing[to] {
-			if m := l.state.Node(to); m != nil && m.Online {
-				return l.window.hold(to)
-			}
-		}
-		if on := w.stillSending(a); len(on) > 0 {
-			return w.deferFor(a, on...)
-		}
-		if present {
-			if on := l.changing(a, inFlight); len(on) > 0 {
-				return w.deferFor(a, on...)
-			}
-		}
-		if present || stands {
-			if on := w.awaitsNotifications(a, inFlight); len(on) > 0 {
-				return w.deferFor(a, on...)
-			}
-			if on := search.holds(a); len(on) > 0 {
-				return w.deferFor(a, on...)
-			}
-			if on := scores.holds(a); len(on) > 0 && !search.failed(l.family(a.Resource.ID)) {
-				return w.deferFor(a, on...)
-			}
-		}
-		if present && undone != nil && buildsUp(a) {
-			ops := undone[l.family(a.Resource.ID)]
-			if r := l.state.Remote(a.Node); r != nil { // it relies on the connection and the launcher, too
-				ops = slices.Concat(ops, undone[l.family(a.Node)], undone[l.family(r.Launcher)])
-			}
-			if len(ops) > 0 {
-				return w.deferFor(a, ops...)
-			}
-		}
-		if w.reliesOnHearsay(a) || w.awaitsOrphan(a) {
-			return transition.Deferred
-		}
-		if (leadsTo(a) == "promote" || recurring(a) && l.sentAway(a)) && p.Undone(func(b *transition.Action) bool { return probesOther(b, a) }) {
-			return w.deferAction(a, WaitsForOperation, "it is not known yet whether it is active, or promoted, on another node", "the other nodes have answered")
-		}
-		pending, why := l.pending(a)
-		if why != "" && !present {
-			return transition.Failed // an overtaken transition waits for nobody to come back
-		}
-		switch why {
-		case "":
-		case WaitsForRetry:
-			return w.deferUntil(a, l.fencing.after[a.Node], why, "the last fencing of "+a.Node+" has failed", "the pause until the next attempt is over")
-		case WaitsForMembers:
-			return w.deferUntil(a, l.comesBy(a.Node), why, a.Node+" has not been heard since "+l.cfg.Node+" was started or regained quorum, and may be booting or reconnecting", "it joins, or the time is over")
-		case WaitsForFencer:
-			return w.deferAction(a, why, "no node that is there can fence "+a.Node, "a node joins that can, or a fence device for it is configured")
-		default:
-			return w.deferAction(a, why, pending.Node+" is not there", "it joins again, or is fenced")
-		}
-		if !l.announces(&pending) {
-			return transition.Done
-		}
-		pending.ID = command.ActionID{Term: l.term, Transition: l.transition, Action: a.Number}
-		if !present {
-			// Of an overtaken transition: numbered above everything that the present graph can hold.
-			pending.ID.Action = overtakenBase + int(number%1000)*100000 + a.Number
-		}
-		if q := w.samePending(&pending); q != nil {
-			return w.deferFor(a, *q) // the same still runs for an overtaken decision
-		}
-		if at := l.storms.until(a, l.now); at != 0 {
-			return w.deferUntil(a, at, WaitsForCalm, "it has failed again and again on "+a.Node, endsWithPause)
-		}
-		if w.paused(a, repeatKeyOf(&pending)) {
-			return transition.Deferred
-		}
-		if pause := l.fencingPause(&pending, w.wall); pause > 0 {
-			return w.deferUntil(a, l.now+pause, WaitsForCalm, "nodes were fenced again and again for the same reason: "+pending.Reason, "the pause is over")
-		}
-		if w.limited(a, &pending) || w.claimed(a, &pending) {
-			return transition.Deferred
-		}
-		if probe(a) {
-			l.searchedAt = l.now
-		}
-		d.Actions = append(d.Actions, pending)
-		w.owe(&unsent, a, &pending)
-		w.handing[pending.Node]++
-		if mutant.EarlyStart && a.Fencing() {
-			return transition.Done
-		}
-		inFlight[pending.ID] = a.Number
-		return transition.InFlight
-	}
+// pass is the part of a walk that goes through one transition.
+type pass struct {
+	*walker
+	*run
+	present bool // says that the transition is the present one, and no tail
+	urgent  bool // says that actions which nothing waits for are left for later
+	last    bool // says that all else that can begin has begun
+	undone  map[string][]command.Pending
+	search  search
+	scores  firstScores
+	unsent  unsentNotifications
+
+	// These belong to the action that is at the gates.
+	synapse int
+	op      command.Pending // see operation
+}
+
+// walkRun begins what can begin of a transition.
+func (w *walker) walkRun(r *run) {
+	ts := &w.transitions
+	p := pass{walker: w, run: r, present: r == &ts.present, undone: w.unwantedChanges(), search: search{ts: ts, p: r.progress},
+		scores: firstScores{ts: ts, progress: r.progress, transition: r.number},
+		unsent: unsentNotifications{progress: r.progress, term: w.term, transition: r.number}}
+	w.dispatcher.window.release(r.progress)
 	known := len(w.deferred)
-	walk := func() bool {
-		w.deferred = w.deferred[:known] // what the last pass defers stays deferred
-		return p.Pass(fire) > 0
-	}
-	for walk() {
-	}
-	if urgent {
-		urgent = false
-		for walk() {
+	exhaust := func() {
+		for more := true; more; {
+			w.deferred = w.deferred[:known] // what the last round defers stays deferred
+			more = r.progress.Pass(p.fire) > 0
 		}
 	}
-	last = true
-	for walk() {
+	// Where a transition takes several batches, probes and monitors that nothing waits for get the room that is left. A node that joins during a
+	// recovery is asked for every resource, and the services that are down must not wait for that.
+	if p.urgent = p.present && ts.size > maxWindow; p.urgent {
+		exhaust()
+		p.urgent = false
 	}
+	exhaust()
+	p.last = true
+	exhaust()
 }
 
-// internal adds an action to the dispatch that only changes the state.
-func (w *walker) internal(a *transition.Action) transition.Outcome {
-	if w.paused(a, repeatKey{task: a.Task, resource: a.Resource.ID, node: a.Node}) {
-		return transition.Deferred
+// fire dispatches an action if it passes all gates.
+func (p *pass) fire(a *transition.Action, synapse int) transition.Outcome {
+	p.synapse, p.op.Attributes = synapse, nil
+	for i := range gates {
+		g := &gates[i]
+		if !p.present && (g.tails == passTails || g.tails == keptTails && !p.keeps(a)) {
+			continue
+		}
+		switch v := g.check(p, a); {
+		case v == nil:
+		case g.tails == failTails && !p.present:
+			return transition.Failed
+		default:
+			p.deferAt(g, a, v)
+			return v.outcome
+		}
 	}
-	w.dispatch.Internal = append(w.dispatch.Internal, command.InternalAction{Task: a.Task, Resource: a.Resource.ID, Node: a.Node})
-	return transition.Done
+	op := p.operation(a)
+	if probe(a) {
+		p.transitions.searchedAt = p.now
+	}
+	p.dispatch.Actions = append(p.dispatch.Actions, *op)
+	p.owe(&p.unsent, a, op)
+	p.handing[op.Node]++
+	if mutant.EarlyStart && a.Fencing() {
+		return transition.Done
+	}
+	p.inFlight[op.ID] = a.Number
+	return transition.InFlight
+}
+
+// keeps reports whether the transition is a tail that continues for the resource of an action.
+func (p *pass) keeps(a *transition.Action) bool {
+	return a.Resource != nil && p.kept[familyName(a.Resource.ID)]
 }
 
 // samePending is the first action under way that does the same as p; nil = none does.
 func (w *walker) samePending(p *command.Pending) *command.Pending {
-	list := w.l.state.Pending
+	list := w.state.Pending
 	if w.resources == nil {
 		w.resources = make(map[string]bool, len(list))
 		for i := range list {
@@ -289,29 +170,6 @@ func (w *walker) samePending(p *command.Pending) *command.Pending {
 	return nil
 }
 
-// release ends what a tail was kept for when nothing of it is under way any more: it is done, or waits for what others do. Then it is decided anew.
-func (l *Leader) release(t *tail) {
-	if len(t.kept) == 0 {
-		return
-	}
-	running := map[string]bool{}
-	for _, number := range t.inFlight {
-		if a := t.progress.Action(number); a != nil && a.Resource != nil {
-			running[l.family(a.Resource.ID)] = true
-		}
-	}
-	before := len(t.kept)
-	for name := range t.kept {
-		if !running[l.family(name)] {
-			delete(t.kept, name) // and the present transition leaves it alone until then
-		}
-	}
-	if len(t.kept) < before {
-		l.dirty = true
-		t.onlyKept()
-	}
-}
-
 // changes reports whether an operation changes what a resource does; others only look or tell.
 func changes(task string, intervalMS int64) bool {
 	switch task {
@@ -323,61 +181,53 @@ func changes(task string, intervalMS int64) bool {
 
 // changing lists the operations under way that hold up an action of the present transition: those that change the same resource and
 // are not its own, and the notifications of an overtaken transition. One of a node that is lost holds up nothing: it ends by fencing.
-func (l *Leader) changing(a *transition.Action, own map[command.ActionID]int) (list []command.Pending) {
+func (s *situation) changing(a *transition.Action, own map[command.ActionID]int) (list []command.Pending) {
 	if a.Resource == nil || a.Fencing() || !changes(a.Task, 0) && a.Task != "notify" && number(a, "CRM_meta_interval") == 0 {
 		return nil
 	}
 	name := familyName(a.Resource.ID)
-	for i := range l.state.Pending {
-		p := &l.state.Pending[i]
+	for i := range s.state.Pending {
+		p := &s.state.Pending[i]
 		if p.Resource == "" || !strings.HasPrefix(p.Resource, name) || familyName(p.Resource) != name {
 			continue
 		}
 		if _, mine := own[p.ID]; mine || !changes(p.Task, p.IntervalMS) && p.Task != "notify" {
 			continue
 		}
-		if m := l.state.Node(p.Node); m != nil && m.Online && m.Incarnation == p.Incarnation {
+		if m := s.state.Node(p.Node); m != nil && m.Online && m.Incarnation == p.Incarnation {
 			list = append(list, *p)
 		}
 	}
 	return list
 }
 
-// undone are the families of resources of which one is being changed in a way that the present decision does not want, with
+// unwantedChanges are the families of resources of which one is being changed in a way that the present decision does not want, with
 // those operations; nil = none. The decision was made as if that resource went on as it was, and the end of the operation leads to a
 // new one; until then nothing related may rely on it. What is not related goes on: a slow stop must not delay its recovery. What a start
 // will bring is known to the decision.
-func (w *walker) undone() map[string][]command.Pending {
-	l := w.l
+func (w *walker) unwantedChanges() map[string][]command.Pending {
+	ts := &w.transitions
 	var families map[string][]command.Pending
-	for _, list := range [...][]command.Pending{l.state.Pending, w.dispatch.Actions} {
+	for _, list := range [...][]command.Pending{w.state.Pending, w.dispatch.Actions} {
 		for i := range list {
 			p := &list[i]
 			if p.Task == "start" || !changes(p.Task, p.IntervalMS) {
 				continue
 			}
-			if _, wanted := l.inFlight[p.ID]; wanted {
+			if _, wanted := ts.present.inFlight[p.ID]; wanted {
 				continue
 			}
-			if name := familyName(p.Resource); l.inTransition[name] && !l.arriving[name] {
+			if name := familyName(p.Resource); ts.inTransition[name] && !ts.arriving[name] {
 				continue
 			}
 			if families == nil {
 				families = map[string][]command.Pending{}
 			}
-			family := l.family(p.Resource)
+			family := w.family(p.Resource)
 			families[family] = append(families[family], *p)
 		}
 	}
 	return families
-}
-
-// family is the name for all that is related to a resource; see relations.
-func (l *Leader) family(resource string) string {
-	if l.relations.joined == nil {
-		l.relations = relate(&l.state.Document.Config)
-	}
-	return l.relations.family(resource)
 }
 
 // leadsTo is the operation of an action, or the one that it announces: agents already change their replication when they hear of it.
@@ -394,11 +244,7 @@ func leadsTo(a *transition.Action) string {
 // probesOther reports whether b asks another node whether an instance of the resource that a promotes runs there: it may be the
 // promoted one, from before that node's process started anew. The order of the graph has only starts wait for probes.
 func probesOther(b, a *transition.Action) bool {
-	if !probe(b) || b.Node == a.Node {
-		return false
-	}
-	of := func(x *transition.Action) string { name, _, _ := strings.Cut(x.Resource.ID, ":"); return name }
-	return of(a) == of(b)
+	return probe(b) && b.Node != a.Node && familyName(a.Resource.ID) == familyName(b.Resource.ID)
 }
 
 // buildsUp reports whether an action may rely on what runs elsewhere: all but stops, demotions and probes do.
@@ -421,7 +267,7 @@ func recurring(a *transition.Action) bool {
 
 // occupied lists the operations that are under way on the node or about to begin there.
 func (w *walker) occupied(node string) (list []command.Pending) {
-	for _, p := range slices.Concat(w.l.state.Pending, w.dispatch.Actions) {
+	for _, p := range slices.Concat(w.state.Pending, w.dispatch.Actions) {
 		if _, target := migration(&p); p.Node == node || target == node {
 			list = append(list, p)
 		}
@@ -431,31 +277,29 @@ func (w *walker) occupied(node string) (list []command.Pending) {
 
 const overtakenBase = 1 << 30
 
-// pending builds the pending action for a. When nobody can carry it out now, why is the reason.
-func (l *Leader) pending(a *transition.Action) (p command.Pending, why string) {
-	p = pendingOf(a)
+// operation returns what is dispatched for the action at the gates. It is built when it is first needed, since most actions of a large
+// transition are held before that. The node of a fencing is empty if nobody can carry it out.
+func (p *pass) operation(a *transition.Action) *command.Pending {
+	op, ts := &p.op, &p.transitions
+	if op.Attributes != nil {
+		return op
+	}
+	*op = pendingOf(a)
+	op.ID, op.Reason = command.ActionID{Term: p.term, Transition: ts.present.number, Action: a.Number}, ts.facts.reasons[a.Number]
+	if !p.present {
+		op.ID.Action += overtakenBase + int(p.number%1000)*100000 // above everything that the present graph can hold
+	}
 	if a.Fencing() {
-		p.Target, p.FenceOp = a.Node, fenceOp(a)
-		if p.FenceOp != "on" && l.comesBy(p.Target) != 0 {
-			return p, WaitsForMembers
-		}
-		if l.fencing.waits(p.Target) {
-			return p, WaitsForRetry
-		}
-		if p.Node = l.fencer(p.Target, p.FenceOp); p.Node == "" {
-			return p, WaitsForFencer
-		}
+		op.Target, op.FenceOp = a.Node, fenceOp(a)
+		op.Node = p.fencer(op.Target, op.FenceOp)
 	}
-	if recurring(a) && l.units[familyName(p.Resource)] {
-		p.Attributes[managedMeta] = "true"
+	if recurring(a) && ts.facts.units[familyName(op.Resource)] {
+		op.Attributes[managedMeta] = "true"
 	}
-	p.Reason = l.reasons[a.Number]
-	m := l.state.Node(p.Node)
-	if m == nil || !m.Online {
-		return p, WaitsForNode
+	if m := p.state.Node(op.Node); m != nil {
+		op.Incarnation = m.Incarnation
 	}
-	p.Incarnation = m.Incarnation
-	return p, ""
+	return op
 }
 
 // pendingOf is the operation that a asks for, without who decided and who carries it out.
