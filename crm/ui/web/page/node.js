@@ -2,11 +2,12 @@
 import { h, patch } from './dom.js';
 import { failureList } from './failures.js';
 import { nodeFacts, nodeKind, nodeState } from './nodes.js';
+import { orderButton } from './orders.js';
 import { primitives } from './resources.js';
 import { details, live } from './store.js';
 import { serviceTable } from './table.js';
 import { moments, timeline } from './timeline.js';
-import { card, empty, heading, icon, loaded, orderButton, pairs } from './widgets.js';
+import { card, empty, heading, icon, loaded, pairs } from './widgets.js';
 
 /** So many services are listed. The search of Status finds the others. */
 const MOST = 100;

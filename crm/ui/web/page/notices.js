@@ -1,7 +1,8 @@
 // The verdict with its notices: what is wrong, what the cluster does about it, and what is left to do.
 import { h } from './dom.js';
 import { base, when } from './format.js';
-import { icon, orderButton } from './widgets.js';
+import { orderButton } from './orders.js';
+import { icon } from './widgets.js';
 
 export const VERDICTS = {
   critical: { tone: 'bad', text: 'Critical', means: 'A service is down or the cluster is stuck. It needs a person.' },

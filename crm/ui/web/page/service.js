@@ -3,11 +3,12 @@ import { h, patch } from './dom.js';
 import { failureList } from './failures.js';
 import { base, plain, some, when } from './format.js';
 import { dependencyGraph } from './graph.js';
+import { orderButton } from './orders.js';
 import { find, isDevice, kindOf, members, nodesOf, stateOf } from './resources.js';
 import { details, live, load } from './store.js';
 import { serviceTable } from './table.js';
 import { moments, timeline } from './timeline.js';
-import { card, empty, heading, icon, loaded, orderButton, pairs, serviceLink } from './widgets.js';
+import { card, empty, heading, icon, loaded, pairs, serviceLink } from './widgets.js';
 
 /** The score that stands for INFINITY. */
 const INFINITY = 1000000;

@@ -52,6 +52,3 @@ export function details() {
   const known = !live.view.statusOnly && load('/api/details', [live.view.revision, every(60)], 300).data;
   return known || { addresses: {}, pins: [] };
 }
-
-/** confirm shows what an order would do, and asks. */
-export const confirm = async order => (await import('./confirm.js')).confirm(order);

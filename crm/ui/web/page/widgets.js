@@ -1,7 +1,6 @@
 // The small parts that all views are made of.
 import { h, svg } from './dom.js';
 import { base } from './format.js';
-import { confirm } from './store.js';
 
 const RING = 'M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18z';
 
@@ -36,9 +35,6 @@ export const pill = state => h(`span.pill.${state.tone}`, icon(state.tone), stat
 export const tag = (...parts) => h('span.tag', parts);
 
 export const button = (label, onclick, kind = '') => h(`button.${kind}`, { type: 'button', onclick, 'data-key': label }, label);
-
-/** orderButton asks for an order: {label, do, on, target, node}. */
-export const orderButton = (order, kind = '') => button(order.label, () => confirm(order), kind);
 
 export const serviceLink = id => h('a', { href: '/service/' + encodeURIComponent(base(id)) }, id);
 
