@@ -17,11 +17,19 @@ COMPAT = attrd_updater cibadmin corosync-cfgtool corosync-cmapctl corosync-quoru
          pacemaker-based pacemaker-controld pacemaker-fenced pacemaker-schedulerd
 
 .DEFAULT_GOAL := help
-.PHONY: help build cross demo test test-strict test-lab lab-all test-services test-bundles test-bundle-db test-remotes test-guest test-sites test-cloud test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
+.PHONY: help help-all build cross demo quick lab test test-strict test-lab lab-all test-services test-bundles test-bundle-db test-remotes test-guest test-sites test-cloud test-machines test-migrate test-manual test-twin test-tools test-pcs test-packages test-upgrade test-web test-endian check vet lint vuln race fuzz sim sim-mutants fidelity bench bench-policy install uninstall dist clean
 
-help: ## show this list
-	@echo "Quorate $(VERSION): targets"
-	@sed -n 's/^\([a-z-]*\):.*## /\1\t/p' $(MAKEFILE_LIST) | while IFS="$$(printf '\t')" read -r t h; do printf '  %-13s %s\n' "$$t" "$$h"; done
+USUAL = build demo quick test check lint lab sim bench install uninstall dist clean
+# list prints the targets whose names match a pattern, each with the text behind its "##".
+list = awk -F':.*\#\# ' '/^($(1)):.*\#\# / { printf "  %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+help:
+	@echo "Quorate $(VERSION): the usual targets"
+	@$(foreach target,$(USUAL),$(call list,$(target));)
+	@echo '"make help-all" lists all of them, and docs/contributing.md says how to work on the code.'
+
+help-all:
+	@$(call list,[a-z-]*)
 
 build: ## bin/quorated, bin/crm and the compatibility names
 	@mkdir -p bin
@@ -40,11 +48,24 @@ cross: ## compile the programs for the processors in CROSS, into bin/linux-ARCH/
 demo: build ## three nodes on loopback, a failover to watch (no root, under a minute); KEEP=1 leaves it running
 	@bin/quorate-lab demo $(if $(KEEP),--keep)
 
+SINCE ?= HEAD
+
+quick: ## for the edit loop: the short tests of the packages that differ from SINCE (default HEAD), and those of imports and docs
+	@git rev-parse --verify --quiet '$(SINCE)^{commit}' >/dev/null || { echo "SINCE=$(SINCE) names no commit" >&2; exit 2; }
+	@changed=$$({ git diff --name-only --no-renames '$(SINCE)' --; git ls-files --others --exclude-standard; } | grep -v '^\.' | sed 's|/testdata/.*|/testdata|' | \
+	    while read -r path; do \
+	        while path=$$(dirname "$$path"); [ "$$path" != . ]; do if ls "$$path"/*.go >/dev/null 2>&1; then echo "./$$path"; break; fi; done; \
+	    done | sort -u); \
+	$(GO) test -short ./cmd $$changed
+
 test: ## everything that needs no root and no extra package: about 7 minutes on two cores; a package times out after 20 minutes
 	$(GO) test -timeout 20m ./...
 
 test-strict: ## the same, and a skip fails unless .ci/skips.txt expects it
 	$(GO) test -timeout 20m -json ./... | .ci/skips
+
+lab: ## one of the labs, such as LAB=services for test-services; alone it lists them
+	@$(if $(LAB),$(MAKE) --no-print-directory test-$(LAB),$(call list,test-[a-z-]*) | sed '/test-strict/d; s/test-/LAB=/')
 
 test-lab: build ## namespaces, real agents, faults: needs root and iproute2
 	bin/quorate-lab run
