@@ -90,7 +90,7 @@ func (s *shownToClients) get() (*tls.Certificate, error) {
 	defer s.mu.Unlock()
 	now := time.Now()
 	ca, id := s.d.authority.Identity()
-	if s.cert != nil && s.by == ca && now.Before(s.renew) {
+	if s.cert != nil && s.by == ca && now.Before(s.renew) && !now.Before(s.cert.Leaf.NotBefore) { // the clock may have been set back
 		return s.cert, nil
 	}
 	der := id.Server

@@ -223,7 +223,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	}})
 	d.loop.onMessages = func(list []command.Applied) { d.bus.Ordered(list, time.Now()) }
 	d.authority, err = authority.New(authority.Config{Node: d.id, Keys: d.keys, Peers: d.peers, Log: d.log,
-		Show: d.net.show, Note: d.note, Propose: d.proposeAuthority})
+		Show: d.net.show, Note: d.note, Propose: d.proposeAuthority, Report: d.reportRenewal})
 	if err != nil {
 		return nil, err
 	}
@@ -337,14 +337,15 @@ func (d *instance) wakeRounds() {
 }
 
 func (d *instance) round() {
-	var rotation *command.Rotation
 	p := authority.Peers{Keys: map[membership.NodeID][]byte{}, Connected: d.net.connected()}
 	done := make(chan struct{})
 	ok := d.loop.post(func() {
 		defer close(done)
 		s := d.loop.n.State()
 		p.CAs, p.Rotation = s.CAs, s.Rotation
-		rotation = s.Rotation
+		if m := s.Member(d.name); m != nil {
+			p.Renewal, p.Records = m.Renewal, s.Feature >= command.Level5
+		}
 		for i := range s.Members {
 			if m := &s.Members[i]; !m.Removed {
 				p.Keys[membership.NodeID(m.NodeID)] = m.Key
@@ -361,10 +362,9 @@ func (d *instance) round() {
 	}
 	select {
 	case <-done:
-		if rotation != nil && rotation.Index != d.rotated {
-			if d.rotated = rotation.Index; rotation.Time >= d.started.UnixMilli() { // else all keys are newer
-				d.net.refresh()
-			}
+		if r := p.Rotation; r != nil && r.Index > max(d.rotated, p.Renewal.Rotation) {
+			d.rotated = r.Index
+			d.net.refresh()
 		}
 		d.authority.Round(time.Now(), p)
 	case <-d.loop.quit:
@@ -373,13 +373,20 @@ func (d *instance) round() {
 
 // proposeAuthority tells the cluster of a new CA that this node has made. It does not wait: a later round tries again.
 func (d *instance) proposeAuthority(a *command.Authority) {
-	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), auditTimeout)
-		defer cancel()
-		if _, _, err := d.loop.Propose(ctx, &command.Entry{Kind: command.KindAuthority, Actor: "cluster", Authority: a}); err != nil {
-			d.log.Debug("new CA", "error", err)
-		}
-	}()
+	go d.proposeOfKeys(&command.Entry{Kind: command.KindAuthority, Actor: "cluster", Authority: a})
+}
+
+// reportRenewal has the cluster record which certificates this node has. A later round repeats it if it is lost.
+func (d *instance) reportRenewal(r command.Renewal) {
+	go d.proposeOfKeys(&command.Entry{Kind: command.KindMemberUpdate, Actor: "cluster", MemberUpdate: &command.MemberUpdate{Name: d.name, Renewal: r}})
+}
+
+func (d *instance) proposeOfKeys(e *command.Entry) {
+	ctx, cancel := context.WithTimeout(context.Background(), auditTimeout)
+	defer cancel()
+	if _, _, err := d.loop.Propose(ctx, e); err != nil {
+		d.log.Debug("rotation of keys", "error", err)
+	}
 }
 
 // vouch writes the head of this node's audit log into the replicated state, so that root of one node cannot rewrite

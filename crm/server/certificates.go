@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/x509"
 	"net/http"
 	"time"
 
@@ -14,18 +15,28 @@ func viewCertificate(a *command.Access) api.Certificate {
 	return api.Certificate{ID: a.ID, Name: a.Name, By: a.By, Issued: time.Unix(a.Issued, 0).UTC(), Expires: time.Unix(a.Expires, 0).UTC()}
 }
 
-// renewal says whether a certificate of that time must be renewed. After a rotation the cluster has the newest authority
-// first and the one before it last.
-func renewal(ders [][]byte, issued time.Time) string {
+// renewal says whether a certificate must be renewed. After a rotation the cluster has the newest authority first and the one
+// before it last. Of a certificate from before feature level 5 only the time is known.
+func renewal(ders [][]byte, a *command.Access) string {
 	cas, err := keyring.ParseCAs(ders)
-	switch {
-	case err != nil || len(cas) < 2 || issued.After(keyring.IssuedAt(cas[0])):
+	if err != nil || len(cas) < 2 {
 		return ""
-	case issued.Before(keyring.IssuedAt(cas[len(cas)-1])):
-		return "now"
-	default:
+	}
+	signed := func(ca *x509.Certificate) bool {
+		if a.Authority != "" {
+			return a.Authority == command.AuthorityID(ca.Raw)
+		}
+		// A certificate from the very second of a rotation counts as one from before it.
+		issued, made := time.Unix(a.Issued, 0), keyring.IssuedAt(ca)
+		return issued.After(made) || ca != cas[0] && issued.Equal(made)
+	}
+	switch {
+	case signed(cas[0]):
+		return ""
+	case signed(cas[len(cas)-1]):
 		return "soon"
 	}
+	return "now"
 }
 
 func (s *Server) certificates(w http.ResponseWriter, r *http.Request, _ acl.Identity) error {
@@ -36,7 +47,7 @@ func (s *Server) certificates(w http.ResponseWriter, r *http.Request, _ acl.Iden
 	list := []api.Certificate{}
 	for i := range st.Access {
 		if c := viewCertificate(&st.Access[i]); c.Expires.After(time.Now()) {
-			c.Renew = renewal(st.CAs, c.Issued)
+			c.Renew = renewal(st.CAs, &st.Access[i])
 			list = append(list, c)
 		}
 	}

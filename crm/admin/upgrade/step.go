@@ -38,14 +38,19 @@ func (s *Step) Run(ctx context.Context, st *command.State, leader string) (err e
 		return admin.Failf("wrong-state", "%s", n.Refused)
 	}
 	if n.Online {
-		if err := s.standby(ctx, command.Attribute{Value: "on"}); err != nil {
+		if err := s.standby(ctx, command.Attribute{Value: "on"}, st.Feature >= command.Level5); err != nil {
 			return err
 		}
 		defer func() {
-			if undo := s.standby(ctx, command.Attribute{Delete: true}); undo != nil {
+			if undo := s.standby(ctx, command.Attribute{Delete: true}, false); undo != nil {
 				err = errors.Join(err, fmt.Errorf("%s is still in standby: %w; end it with: crm node online %[1]s", s.Node, undo))
 			}
 		}()
+		if st.Feature < command.Level5 {
+			if err := s.stillAlone(ctx); err != nil {
+				return err
+			}
+		}
 		s.InStandby(n.Moves)
 		if err := editor.WaitFor(ctx, s.Client, s.Limit, nil); err != nil {
 			return err
@@ -55,12 +60,30 @@ func (s *Step) Run(ctx context.Context, st *command.State, leader string) (err e
 	return s.awaitNewDaemon(ctx, st.Member(s.Node))
 }
 
-// standby writes the transient attribute also when ctx ends, so that it is known whether there is something to take back.
-func (s *Step) standby(ctx context.Context, a command.Attribute) error {
+// stillAlone checks again, with the standby in place, that the node may be taken down. A cluster below feature level 5 does not
+// do that itself. Of two calls at the same time at least the later one sees the other, and gives up.
+func (s *Step) stillAlone(ctx context.Context) error {
+	st, err := s.Client.State(ctx, false)
+	if err != nil {
+		return err
+	}
+	if err := st.CheckRelease(s.Node); err != nil {
+		return admin.Failf("wrong-state", "%w", err)
+	}
+	return nil
+}
+
+// standby writes the transient attribute also when ctx ends, so that it is known whether there is something to take back. With
+// release the cluster refuses it unless the node may be taken down.
+func (s *Step) standby(ctx context.Context, a command.Attribute, release bool) error {
 	ctx, done := editor.TakingBack(ctx)
 	defer done()
 	a.Node, a.Name = s.Node, "standby"
-	_, err := s.Client.Propose(ctx, &command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{a}})
+	e := &command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{a}}
+	if release {
+		e.Release = s.Node
+	}
+	_, err := s.Client.Propose(ctx, e)
 	return err
 }
 

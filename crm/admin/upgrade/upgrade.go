@@ -16,7 +16,6 @@ import (
 	reasons "github.com/quorate/quorate/crm/policy/explain"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
-	"github.com/quorate/quorate/membership/quorum"
 )
 
 // Node is what "cluster upgrade plan" and "status" say of a node.
@@ -78,19 +77,8 @@ func bools(a, b bool) int {
 
 // judge finds what happens while the node is down.
 func (n *Node) judge(st *command.State, leader string) error {
-	voters, others := 0, 0
-	for _, m := range st.Members {
-		if m.Removed {
-			continue
-		}
-		voters++
-		if m.Online && m.Name != n.Node {
-			others++
-		}
-	}
-	// Of two, the one that stays goes on alone, since the other leaves in order.
-	if need := quorum.Needed(min(voters, quorum.Target(voters))); others == 0 || voters > 2 && others < need {
-		n.Refused = fmt.Sprintf("without it %d of %d nodes would be there, and %d are needed: quorum would be lost", others, voters, need)
+	if refusal := st.CheckRelease(n.Node); refusal != nil {
+		n.Refused = refusal.Error()
 		return nil
 	}
 	if !n.Online {

@@ -56,6 +56,9 @@ type Peers struct {
 	Connected []membership.NodeID          // in order
 	CAs       [][]byte                     // that the cluster trusts, newest first; none = not known
 	Rotation  *command.Rotation            // the newest wish for new keys
+	// Renewal is what the cluster has recorded of this node's certificates. Records is false while its feature level keeps no such record.
+	Renewal command.Renewal
+	Records bool
 }
 
 // Authority takes care of this node's certificates and of the cluster's CA key: a holder of the key gives it to
@@ -71,6 +74,7 @@ type Authority struct {
 	note func(event string, data map[string]any)
 	// propose tells the cluster of a new CA.
 	propose func(*command.Authority)
+	report  func(command.Renewal)
 
 	mu       sync.Mutex // guards what follows
 	id       keyring.Node
@@ -81,7 +85,9 @@ type Authority struct {
 	shown    map[membership.NodeID]time.Time // when a member was told this node's clock
 	offsets  map[membership.NodeID]time.Duration
 	alarmed  map[membership.NodeID]bool // clocks that were logged as far off
-	proposed time.Time                  // when this node told the cluster of a new CA
+	offered  uint64                     // index of the rotation for which this node told the cluster of a new CA last
+	proposed time.Time                  // when it did so
+	renewed  uint64                     // index of the newest rotation for which this process has got new certificates
 	problem  string                     // why certificates could not be renewed
 	mute     time.Time                  // since when this node has no vote; zero = it votes
 	lacking  time.Time                  // since when it votes without the CA key; zero = it does not
@@ -99,13 +105,15 @@ type Config struct {
 	Note func(event string, data map[string]any)
 	// Propose tells the cluster of a new CA, without waiting.
 	Propose func(*command.Authority)
+	// Report has the cluster record that this node has followed a rotation, without waiting.
+	Report func(command.Renewal)
 }
 
 // New loads the CA key if this node has it, and takes the notices of other members from now on.
 func New(cfg Config) (*Authority, error) {
 	a := &Authority{self: cfg.Node.ID, keys: cfg.Keys, log: cfg.Log, id: *cfg.Node, has: map[membership.NodeID]bool{},
 		shown: map[membership.NodeID]time.Time{}, offsets: map[membership.NodeID]time.Duration{}, alarmed: map[membership.NodeID]bool{},
-		note: cfg.Note, show: cfg.Show, propose: cfg.Propose}
+		note: cfg.Note, show: cfg.Show, propose: cfg.Propose, report: cfg.Report}
 	a.send = func(to membership.NodeID, n *notice) error { return cfg.Peers.Notify(to, n) }
 	var err error
 	if a.ca, err = cfg.Keys.LoadCA(); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -144,6 +152,7 @@ func (a *Authority) Round(now time.Time, p Peers) {
 	a.follow(p)
 	a.replace(now, p)
 	a.spread(now, p)
+	a.confirm()
 	a.renew(now, p)
 	a.showClock(now, p)
 }
@@ -216,14 +225,14 @@ func (a *Authority) spread(now time.Time, p Peers) {
 // renew gets new certificates when two thirds of the life of the present ones are over.
 func (a *Authority) renew(now time.Time, p Peers) {
 	at, err := renewAt(&a.id)
-	if err != nil || now.Before(at) && !a.outdated(p) {
+	if err != nil || now.Before(at) && !a.outdated() {
 		a.problem = ""
 		return
 	}
 	if a.ca != nil && a.newest() {
-		certs, err := a.ca.Issue(keyring.Issue{Node: a.self, Key: &a.id.Key.PublicKey, Now: now}, rand.Reader)
+		certs, err := a.ca.Issue(keyring.Issue{Node: a.self, Key: &a.id.Key.PublicKey, Now: a.issueTime(now)}, rand.Reader)
 		if err == nil {
-			err = a.install(certs, now)
+			err = a.install(certs)
 		}
 		a.problem = ""
 		if err != nil {
@@ -265,7 +274,7 @@ func renewAt(id *keyring.Node) (time.Time, error) {
 }
 
 // install saves and shows new certificates of this node. The caller holds mu.
-func (a *Authority) install(certs keyring.Certificates, now time.Time) error {
+func (a *Authority) install(certs keyring.Certificates) error {
 	next := a.id
 	next.Certificates = certs
 	if err := next.Check(); err != nil {
@@ -279,7 +288,9 @@ func (a *Authority) install(certs keyring.Certificates, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	if !fresh.After(old) {
+	// What a rotation asks for is taken whatever its dates, since the present certificates may be from a clock that was ahead.
+	rotated := a.outdated() && a.signedByNewest(&next)
+	if !rotated && (!fresh.After(old) || a.signedByNewest(&a.id) && !a.signedByNewest(&next)) {
 		return nil // an older answer
 	}
 	if err := a.keys.SaveNode(&next); err != nil {
@@ -287,6 +298,10 @@ func (a *Authority) install(certs keyring.Certificates, now time.Time) error {
 	}
 	a.id, a.problem = next, ""
 	a.show(&next)
+	if rotated {
+		a.renewed = a.known.Rotation.Index
+		a.confirm()
+	}
 	a.log.Info("certificates renewed", "next", fresh.UTC().Format(time.RFC3339))
 	a.note("certificate-renewed", map[string]any{"renew_at": fresh.UTC().Format(time.RFC3339)})
 	return nil
@@ -318,7 +333,7 @@ func (a *Authority) take(from membership.NodeID, n *notice, now time.Time) {
 	case peer.KindRenew:
 		err = a.issue(from, now)
 	case peer.KindCertificates:
-		err = a.install(keyring.Certificates{Server: n.Server, Client: n.Client}, now)
+		err = a.install(keyring.Certificates{Server: n.Server, Client: n.Client})
 	default:
 		// New asks for no other kind.
 	}
@@ -381,7 +396,7 @@ func (a *Authority) issue(to membership.NodeID, now time.Time) error {
 	if !ok {
 		return fmt.Errorf("the key of node %d is not ECDSA", to)
 	}
-	certs, err := a.ca.Issue(keyring.Issue{Node: to, Key: key, Now: now}, rand.Reader)
+	certs, err := a.ca.Issue(keyring.Issue{Node: to, Key: key, Now: a.issueTime(now)}, rand.Reader)
 	if err != nil {
 		return err
 	}

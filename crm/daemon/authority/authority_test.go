@@ -33,6 +33,8 @@ type authorities struct {
 	keys  map[membership.NodeID][]byte
 	mail  []func(now time.Time)
 	state *command.State // nil = nothing is known of it
+
+	proposals int // of new CAs
 }
 
 func newAuthorities(t *testing.T, n int) *authorities {
@@ -75,7 +77,7 @@ func newAuthorities(t *testing.T, n int) *authorities {
 			return nil
 		})
 		a, err := New(Config{Node: node, Keys: folder, Peers: mail, Log: hclog.NewNullLogger(), Show: func(*keyring.Node) { c.shown[id]++ },
-			Note: func(string, map[string]any) {}, Propose: func(*command.Authority) {}})
+			Note: func(string, map[string]any) {}, Propose: func(*command.Authority) {}, Report: func(command.Renewal) {}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -104,7 +106,7 @@ func (c *authorities) round(now time.Time, voters ...membership.NodeID) {
 				connected = append(connected, other)
 			}
 		}
-		c.nodes[id].Round(now, c.peers(Peers{Voters: voters, Keys: c.keys, Connected: connected}))
+		c.nodes[id].Round(now, c.peers(id, Peers{Voters: voters, Keys: c.keys, Connected: connected}))
 	}
 	for len(c.mail) > 0 {
 		next := c.mail[0]
@@ -155,7 +157,7 @@ func TestAuthority_AllRestarted(t *testing.T) {
 	c.round(begin, 1, 2, 3)
 	c.round(begin, 1, 2, 3)
 	for id, others := range map[membership.NodeID][]membership.NodeID{1: {2, 3}, 2: {1, 3}, 3: {1, 2}} {
-		c.nodes[id].Round(begin.Add(time.Minute), c.peers(Peers{Voters: others, Keys: c.keys, Connected: others}))
+		c.nodes[id].Round(begin.Add(time.Minute), c.peers(id, Peers{Voters: others, Keys: c.keys, Connected: others}))
 	}
 	if got := c.holders(); len(got) != 3 {
 		t.Errorf("the CA key is left on %v", got)
@@ -164,7 +166,7 @@ func TestAuthority_AllRestarted(t *testing.T) {
 	a := c.nodes[1]
 	a.ca = nil
 	all := Peers{Voters: []membership.NodeID{1, 2, 3}, Keys: c.keys}
-	a.Round(begin, c.peers(all))
+	a.Round(begin, c.peers(1, all))
 	if a.Keyless(begin.Add(time.Minute)) || !a.Keyless(begin.Add(time.Hour)) {
 		t.Error("a voter without the key says nothing, or too early")
 	}

@@ -42,17 +42,39 @@ func (a *Authority) Signer() [][]byte {
 	return [][]byte{own}
 }
 
-// outdated reports whether the cluster has wished for newer certificates than this node has.
-func (a *Authority) outdated(p Peers) bool {
-	if p.Rotation == nil || p.Rotation.Authority {
+// signedByNewest reports whether the certificates of a node are from the cluster's newest CA.
+func (a *Authority) signedByNewest(id *keyring.Node) bool {
+	own, _, err := id.Signers()
+	return err == nil && (len(a.known.CAs) == 0 || bytes.Equal(own, a.known.CAs[0]))
+}
+
+// outdated reports whether the cluster has wished for newer certificates than this node has. Where the cluster keeps no record
+// of that, each process renews them once.
+func (a *Authority) outdated() bool {
+	r := a.known.Rotation
+	if r == nil || r.Authority {
 		return false // first comes the new CA
 	}
-	own, _, err := a.id.Signers()
-	if err != nil || len(p.CAs) > 0 && !bytes.Equal(own, p.CAs[0]) {
-		return true
+	return !a.signedByNewest(&a.id) || max(a.renewed, a.known.Renewal.Rotation) < r.Index
+}
+
+// confirm reports the newest rotation that this node has followed, until the cluster has recorded it.
+func (a *Authority) confirm() {
+	if !a.known.Records || a.renewed <= a.known.Renewal.Rotation {
+		return
 	}
-	cert, err := x509.ParseCertificate(a.id.Server)
-	return err == nil && keyring.IssuedAt(cert).Before(time.UnixMilli(p.Rotation.Time).Truncate(time.Second))
+	if own, _, err := a.id.Signers(); err == nil {
+		a.report(command.Renewal{Rotation: a.renewed, Authority: command.AuthorityID(own)})
+	}
+}
+
+// issueTime is the time from which new certificates of members are valid. A CA that was made while the clock was ahead is not
+// valid yet; a rotation has to finish all the same, so that the next one can replace that CA.
+func (a *Authority) issueTime(now time.Time) time.Time {
+	if cert, err := x509.ParseCertificate(a.ca.Certificate()); err == nil && a.known.Rotation != nil && now.Before(cert.NotBefore) {
+		return cert.NotBefore
+	}
+	return now
 }
 
 // follow trusts the CAs that the cluster trusts, and takes the key of the newest into use if it is on this node's disk.
@@ -121,10 +143,10 @@ func (a *Authority) replace(now time.Time, p Peers) {
 			return // the voter with the lowest number does
 		}
 	}
-	if now.Sub(a.proposed) < RoundTime/2 {
+	if a.offered == p.Rotation.Index && now.Sub(a.proposed).Abs() < RoundTime/2 {
 		return // the cluster was told just now
 	}
-	a.proposed = now
+	a.offered, a.proposed = p.Rotation.Index, now
 	next, err := a.made(now)
 	if err != nil {
 		a.log.Error("make a new CA", "error", err)

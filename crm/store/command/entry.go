@@ -102,6 +102,8 @@ type Entry struct {
 	Divergence   *Divergence       `cbor:"82,keyasint,omitempty" level:"4"`
 	MemberRename *MemberRename     `cbor:"90,keyasint,omitempty" level:"2"`
 	TicketUpdate *TicketUpdate     `cbor:"111,keyasint,omitempty" level:"4"` // goes with Tickets
+	// Release goes with Attributes. It has the entry refused unless that member may be taken down: see State.CheckRelease.
+	Release string `cbor:"112,keyasint,omitempty" level:"5"`
 
 	ConfirmStopped *ConfirmStopped `cbor:"70,keyasint,omitempty" level:"4"`
 	FencingCleanup *FencingCleanup `cbor:"71,keyasint,omitempty" level:"4"`
@@ -149,6 +151,8 @@ type MemberUpdate struct {
 	Seal    []byte `cbor:"20,keyasint,omitempty"` // see Member.Seal
 	// Last are the newest records of its audit log from before it was fenced.
 	Last []string `cbor:"21,keyasint,omitempty" level:"2"`
+	// Renewal says which certificates the member has now.
+	Renewal Renewal `cbor:"60,keyasint,omitzero" level:"5"`
 }
 
 // TokenDrop revokes a token.

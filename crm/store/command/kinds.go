@@ -100,6 +100,11 @@ var Kinds = []KindInfo{
 		audit: func(e *Entry, data map[string]any) { data["results"] = len(e.Results) }},
 	{Kind: KindAttributes, Level: Level1, Name: "attributes", Verb: acl.NodeAttribute, needs: attributeNeeds,
 		apply: func(n *State, e *Entry, out *Outcome) error {
+			if e.Release != "" {
+				if err := n.CheckRelease(e.Release); err != nil {
+					return err
+				}
+			}
 			n.askedFencing(e, out)
 			return n.attributes(e.Attributes, out)
 		},

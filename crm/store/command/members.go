@@ -288,6 +288,9 @@ func (n *State) memberUpdate(u *MemberUpdate, out *Outcome) error {
 	if len(u.Seal) > 0 {
 		m.Seal = u.Seal
 	}
+	if u.Renewal.Rotation > m.Renewal.Rotation {
+		m.Renewal = u.Renewal
+	}
 	if len(u.Last) > 0 {
 		n.lastRecords(u.Name, u.Last)
 	}

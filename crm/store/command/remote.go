@@ -17,6 +17,8 @@ type Access struct {
 	Expires int64  `cbor:"4,keyasint"` // seconds since 1970, as the next
 	Issued  int64  `cbor:"5,keyasint"`
 	By      string `cbor:"6,keyasint,omitempty"` // who had it issued
+	// Authority is the AuthorityID of the one that signed when the certificate was added. It is empty for older certificates.
+	Authority string `cbor:"7,keyasint,omitempty" level:"5"`
 }
 
 // AccessDrop revokes certificates: the one with that id, or all of that name.
@@ -36,6 +38,9 @@ func (n *State) accessAdd(a Access, timeMS int64) error {
 	list := slices.DeleteFunc(slices.Clone(n.Access), func(x Access) bool { return timeMS/1000 > x.Expires || x.ID == a.ID })
 	if len(list) >= maxAccess {
 		return fmt.Errorf("%d certificates of clients are valid already; revoke some", maxAccess)
+	}
+	if n.Feature >= Level5 && len(n.CAs) > 0 {
+		a.Authority = AuthorityID(n.CAs[0])
 	}
 	n.Access = append(list, a)
 	return nil

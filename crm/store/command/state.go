@@ -144,6 +144,8 @@ type Member struct {
 	Lost []int64 `cbor:"22,keyasint,omitempty"`
 	// Asker is who asked last for the node to be fenced.
 	Asker string `cbor:"23,keyasint,omitempty"`
+	// Renewal is what the member has reported of its certificates. It is zero until the first rotation has reached the member.
+	Renewal Renewal `cbor:"60,keyasint,omitzero" level:"5"`
 	// LastWrite is the ID of the newest write of the node's attribute backlog that was applied. See WriteGuard.
 	LastWrite uint64 `cbor:"110,keyasint,omitempty" level:"4"`
 	// Diverged says that the member has been seen with a history that neither descends from this one nor leads to it.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -31,6 +32,11 @@ func (s *Shell) cmdKeyRotate(c *call) error {
 	}
 	var clients []api.Certificate
 	if rotate.Authority {
+		st, err := s.liveState(c.ctx)
+		if err != nil {
+			return err
+		}
+		rotate.Force = s.opts.force && st.Feature >= command.Level5
 		if clients, err = cl.Certificates(c.ctx); err != nil {
 			s.warn("clients on other machines must renew their certificates, and cannot be listed: %v", explain(err))
 		}
@@ -40,7 +46,7 @@ func (s *Shell) cmdKeyRotate(c *call) error {
 	}
 	s.info("all nodes that are there have new keys within some minutes; \"crm key status\" shows it")
 	if rotate.Authority {
-		s.info("nodes that are off keep their way back until the authority is replaced once more")
+		s.info("nodes that are off get theirs when they are back; until then the authority cannot be replaced once more")
 	}
 	for _, a := range clients {
 		if a.Renew != "" {
@@ -66,6 +72,7 @@ type keyView struct {
 	Authorities []authorityView `json:"authorities"`
 	Rotated     *time.Time      `json:"rotated,omitempty"` // when new keys were wished for last
 	UnderWay    bool            `json:"under_way"`         // a new authority is still to come
+	Waiting     []string        `json:"waiting,omitempty"` // members that have no new certificates yet
 }
 
 func (s *Shell) cmdKeyStatus(c *call) error {
@@ -76,7 +83,7 @@ func (s *Shell) cmdKeyStatus(c *call) error {
 	if err != nil {
 		return err
 	}
-	v := keyView{Authorities: []authorityView{}}
+	v := keyView{Authorities: []authorityView{}, Waiting: st.Unrenewed()}
 	for i, der := range st.CAs {
 		cert, err := x509.ParseCertificate(der)
 		if err != nil {
@@ -107,6 +114,11 @@ func (s *Shell) cmdKeyStatus(c *call) error {
 	}
 	if v.UnderWay {
 		s.printf("A new authority is being made: a voter that has the key of the present one does, within a minute.\n")
+	} else if len(v.Waiting) > 0 {
+		s.printf("These nodes have no new certificates yet: %s.\n", admin.Some(v.Waiting))
+	}
+	if len(v.Authorities) > 0 && time.Now().Before(v.Authorities[0].Since) {
+		s.warn("the authority that signs is not valid yet: correct the clock or, if that was wrong before, run crm key rotate --ca")
 	}
 	return nil
 }

@@ -43,6 +43,11 @@ func TestKeyStatus(t *testing.T) {
 
 // Replacing the CA names each client that must renew its certificate, and each that a second replacement locks out.
 func TestKeyRotate_NamesWhoMustRenew(t *testing.T) {
+	t.Run("by the time, below feature level 5", func(t *testing.T) { namesWhoMustRenew(t, command.Level4, 0) })
+	t.Run("by the authority, whatever the clock was", func(t *testing.T) { namesWhoMustRenew(t, command.Level5, 1000*time.Hour) })
+}
+
+func namesWhoMustRenew(t *testing.T, level uint32, ahead time.Duration) {
 	c := newCluster(t).online()
 	now := time.Now()
 	id, err := transport.NewClusterID(rand.Reader)
@@ -56,15 +61,19 @@ func TestKeyRotate_NamesWhoMustRenew(t *testing.T) {
 		}
 		return ca.Certificate()
 	}
-	for name, age := range map[string]time.Duration{"new": time.Hour, "old": 3 * time.Hour, "oldest": 5 * time.Hour} {
-		c.apply(&command.Entry{Kind: command.KindAccessAdd, Time: now.Add(-age).UnixMilli(),
-			AccessAdd: &command.Access{ID: name + "-id", Name: name, Key: []byte(name), Issued: now.Add(-age).Unix(), Expires: now.Add(time.Hour).Unix()}})
+	for i, name := range []string{"oldest", "old", "new"} {
+		made := now.Add(time.Duration(2*i-6) * time.Hour)
+		if name == "old" {
+			made = made.Add(ahead)
+		}
+		st := *c.now()
+		st.Feature, st.CAs = level, [][]byte{authority(made), st.CAs[0]}[:min(i+1, 2)]
+		c.mu.Lock()
+		c.state = &st
+		c.mu.Unlock()
+		c.apply(&command.Entry{Kind: command.KindAccessAdd, Time: now.UnixMilli(),
+			AccessAdd: &command.Access{ID: name + "-id", Name: name, Key: []byte(name), Issued: made.Add(time.Hour).Unix(), Expires: now.Add(time.Hour).Unix()}})
 	}
-	st := *c.now()
-	st.CAs = [][]byte{authority(now.Add(-2 * time.Hour)), authority(now.Add(-4 * time.Hour))}
-	c.mu.Lock()
-	c.state = &st
-	c.mu.Unlock()
 
 	for line := range strings.Lines(c.must("access", "list")) {
 		name, _, _ := strings.Cut(line, " ")
