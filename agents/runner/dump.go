@@ -46,7 +46,7 @@ type Dump struct {
 // DumpsConfig says where the programs are and who can read what they write.
 type DumpsConfig struct {
 	Directory  *subprocess.Directory
-	Recipients string // file with recipients of age
+	Recipients string // file with recipients
 	Launcher   *subprocess.Launcher
 }
 
@@ -113,7 +113,7 @@ func (c *DumpsConfig) readers() ([]age.Recipient, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s is missing: the data are encrypted for those that it names", c.Recipients)
 	}
-	list, err := age.ParseRecipients(sealed.KeyLines(text))
+	list, err := sealed.ParseRecipients(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.Recipients, err)
 	}
@@ -153,12 +153,12 @@ func (r *Runner) beginDump(ask *Dump) (string, error) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	one := &dump{cancel: cancel, pieces: make(chan []byte)}
 	out := &pieces{ctx: ctx, to: one.pieces}
-	sealed, err := age.Encrypt(out, recipients...)
+	encrypted, err := sealed.Encrypt(out, recipients...)
 	if err != nil {
 		cancel()
 		return "", err
 	}
-	limited := &limited{to: sealed, left: ask.Most, full: cancel}
+	limited := &limited{to: encrypted, left: ask.Most, full: cancel}
 	spec := subprocess.Spec{Path: program.Path, Args: []string{"backup"}, Env: agents.Environment(d.Host, req, secrets), Timeout: ask.Time,
 		Tail: agents.MaxOutput, Output: limited, Label: ask.Resource + " backup"}
 	id := rand.Text()
@@ -180,7 +180,7 @@ func (r *Runner) beginDump(ask *Dump) (string, error) {
 		o, err := cfg.Launcher.Exec(ctx, spec)
 		one.bytes = limited.wrote
 		one.err = limited.judge(err, &o, ask, subprocess.NewRedactor(secrets))
-		if err := errors.Join(sealed.Close(), out.flush()); one.err == nil {
+		if err := errors.Join(encrypted.Close(), out.flush()); one.err == nil {
 			one.err = err
 		}
 		r.recordDump(ask, &program, &o, one)

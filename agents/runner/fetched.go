@@ -14,10 +14,10 @@ import (
 
 // Fetcher is the program that asks other machines for secrets: it calls fetch.Serve.
 type Fetcher struct {
-	Path    string
-	Args    []string
-	User    *subprocess.Credential  // nil = as this process
-	Sources map[string]fetch.Source // by kind
+	Path      string
+	Args, Env []string
+	User      *subprocess.Credential  // nil = as this process
+	Sources   map[string]fetch.Source // by kind
 }
 
 // fetched resolves NAME#KEY of a kind that is kept on another machine. A helper with the name of the kind comes first.
@@ -45,7 +45,7 @@ func (s *Secrets) fetched(ctx context.Context, kind, ref string) (string, error)
 	if err != nil {
 		return "", err
 	}
-	o, err := s.cfg.Launcher.Exec(ctx, subprocess.Spec{Path: f.Path, Args: f.Args, User: f.User, Stdin: in, Timeout: execTimeout, Head: agents.MaxValue, Tail: maxError, Label: what})
+	o, err := s.cfg.Launcher.Exec(ctx, subprocess.Spec{Path: f.Path, Args: f.Args, Env: f.Env, User: f.User, Stdin: in, Timeout: execTimeout, Head: agents.MaxValue, Tail: maxError, Label: what})
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("%s: %w", what, err)

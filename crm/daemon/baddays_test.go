@@ -72,6 +72,7 @@ type machine struct {
 	paths   Paths
 	address netip.Addr
 	config  string
+	env     []string // added to the environment of the daemon
 }
 
 func newMachine(t testing.TB) *machine {
@@ -150,7 +151,7 @@ func (m *machine) start() *daemonProcess {
 		m.t.Fatal(err)
 	}
 	d := &daemonProcess{cmd: exec.Command(cmp.Or(m.program, self), "--root", m.paths.Root), out: &output{}, done: make(chan error, 1)}
-	d.cmd.Stdout, d.cmd.Stderr = d.out, d.out
+	d.cmd.Stdout, d.cmd.Stderr, d.cmd.Env = d.out, d.out, append(os.Environ(), m.env...)
 	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := d.cmd.Start(); err != nil {
 		m.t.Fatal(err)

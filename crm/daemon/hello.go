@@ -21,6 +21,9 @@ func (n *network) checkHello(h stream.Hello) error {
 	if runs := max(h.Feature, command.Level1); s.ClusterID != "" && runs < s.Feature {
 		return fmt.Errorf("its version knows feature level %d, and the cluster is at %d: install the newer version again", runs, s.Feature)
 	}
+	if err := checkFIPSPeer(h); err != nil {
+		return err
+	}
 	return n.checkBoot(h)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/ecdsa"
+	"crypto/fips140"
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/hex"
@@ -199,6 +200,7 @@ type joinInfo struct {
 	Feature uint32         `cbor:"3,keyasint"`
 	Wall    int64          `cbor:"4,keyasint,omitempty"` // milliseconds since 1970, by the joiner's clock
 	Remote  bool           `cbor:"5,keyasint,omitempty"` // it asks to be a remote node
+	FIPS    bool           `cbor:"6,keyasint,omitempty"` // it runs in FIPS mode
 }
 
 // joinReply is what a joiner gets. With it the node can reach the others; the document follows over raft.
@@ -252,7 +254,7 @@ func joinCluster(ctx context.Context, p Paths, r api.JoinRequest) error {
 	if err != nil {
 		return err
 	}
-	info, err := cbor.Marshal(joinInfo{Links: links, Witness: r.Witness, Feature: command.FeatureLevel, Wall: time.Now().UnixMilli()})
+	info, err := cbor.Marshal(joinInfo{Links: links, Witness: r.Witness, Feature: command.FeatureLevel, Wall: time.Now().UnixMilli(), FIPS: fips140.Enforced()})
 	if err != nil {
 		return err
 	}
@@ -380,6 +382,9 @@ func (j joins) Join(ctx context.Context, source netip.AddrPort, req *stream.Join
 	var info joinInfo
 	if err := cbor.Unmarshal(req.Info, &info); err != nil {
 		return nil, fmt.Errorf("what the joiner says of itself: %w", err)
+	}
+	if info.FIPS && s.Feature < command.Level5 {
+		return nil, fmt.Errorf("%s runs in FIPS mode, which needs feature level %d, and the cluster is at %d: finish its upgrade first", req.Node, command.Level5, s.Feature)
 	}
 	if info.Remote {
 		return j.joinRemote(ctx, source, &command.MemberAdd{Name: string(req.Node), Key: spki, Token: hex.EncodeToString(req.TokenID[:]), Feature: info.Feature, Remote: true})

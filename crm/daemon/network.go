@@ -3,6 +3,7 @@ package daemon
 import (
 	"bytes"
 	"context"
+	"crypto/fips140"
 	"crypto/sha256"
 	"crypto/x509"
 	"errors"
@@ -104,7 +105,7 @@ func newNetwork(d *instance, known layout) (*network, error) {
 			d.loop.mu.Lock()
 			h := d.loop.hello
 			d.loop.mu.Unlock()
-			return stream.Hello{Name: membership.NodeName(d.name), RaftID: h.ID, Incarnation: d.loop.incarnation, Term: h.Term, Index: h.Last, Feature: command.FeatureLevel, Boot: boot}
+			return stream.Hello{Name: membership.NodeName(d.name), RaftID: h.ID, Incarnation: d.loop.incarnation, Term: h.Term, Index: h.Last, Feature: command.FeatureLevel, Boot: boot, FIPS: fips140.Enforced()}
 		},
 		Credentials: func() stream.Credentials {
 			n.mu.Lock()
@@ -375,7 +376,7 @@ func (n *network) event(e stream.Event) {
 			d.authority.Met(e.Node)
 		}
 		d.wakeRounds()
-		if err := n.hub.Install(e.Node, datagram.Chain{Secret: e.DatagramSecret, Seq: e.Hello.Seq, Fresh: fresh}); err != nil {
+		if err := n.hub.Install(e.Node, datagram.Chain{Secret: e.DatagramSecret, Seq: e.Hello.Seq, Fresh: fresh, FIPS: fipsHeartbeats(e.Hello)}); err != nil {
 			d.log.Warn("datagram keys", "peer", string(e.Hello.Name), "error", err)
 		}
 		for _, alarm := range e.Alarms {

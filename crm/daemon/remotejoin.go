@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/ecdsa"
+	"crypto/fips140"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -123,7 +124,7 @@ func (p *process) joinAsRemote(ctx context.Context, r api.JoinRequest) error {
 	if err != nil {
 		return err
 	}
-	info, err := cbor.Marshal(joinInfo{Remote: true, Feature: command.FeatureLevel})
+	info, err := cbor.Marshal(joinInfo{Remote: true, Feature: command.FeatureLevel, FIPS: fips140.Enforced()})
 	if err != nil {
 		return err
 	}

@@ -280,7 +280,7 @@ func nodeEnvironment(o Options) []string {
 			env = append(env, name+"="+v)
 		}
 	}
-	return env
+	return append(env, fipsEnvironment()...)
 }
 
 // nodeUser is the user that the node process runs as; nil = as this process, which is so without root.
@@ -434,7 +434,7 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 		return nil, err
 	}
 	// This very program, also when its file was replaced by another release.
-	fetcher := &runner.Fetcher{Path: "/proc/self/exe", Args: []string{"fetch"}, User: user, Sources: cfg.sources()}
+	fetcher := &runner.Fetcher{Path: "/proc/self/exe", Args: []string{"fetch"}, Env: fipsEnvironment(), User: user, Sources: cfg.sources()}
 	secrets, err := runner.NewSecrets(runner.SecretsConfig{Directories: []string{filepath.Join(p.Etc, "secrets")}, Imported: cib.HiddenFolder,
 		Credentials: os.Getenv("CREDENTIALS_DIRECTORY"), Environment: []string{"QUORATE_SECRET_*"},
 		Exec: cfg.SecretHelpers, Host: agents.Host{Home: host.Home, Variables: host.Variables}, Launcher: launcher, Fetcher: fetcher, Key: sealKey})

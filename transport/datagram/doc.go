@@ -20,6 +20,10 @@
 // The first 16 bytes are authenticated. The nonce is salt || counter. Nothing but the version, the two
 // ids, the epoch and the length is looked at before the tag is checked, and nothing of a packet is used before that.
 //
+// When either end runs in FIPS mode, AES-256-CTR and HMAC-SHA-256 take the place of GCM, in the same packet. Their two keys are
+// Expand(key, "quorate datagram ctr hmac", 64). The counter block is nonce || 0, and the tag is the first 16 bytes of the HMAC of
+// nonce || 16 in eight bytes || header || encrypted payload.
+//
 // # Keys
 //
 // Each TLS session between two peers gives a chain secret of 32 bytes (transport.ExportDatagram). With Expand being

@@ -2,6 +2,7 @@ package datagram
 
 import (
 	"crypto/cipher"
+	"crypto/fips140"
 	"errors"
 	"fmt"
 
@@ -14,6 +15,15 @@ var ErrSelfTest = errors.New("datagram self-test failed")
 // selfTest sends a good packet and forged ones through a pair of sessions with fixed keys: the good one must be opened, and each
 // forged one dropped. A socket does it before it is opened, so that a fault which switches authentication off ends the start.
 func selfTest(aead func([]byte) (cipher.AEAD, error)) error {
+	if !fips140.Enforced() {
+		if err := testCipher(aead, false); err != nil {
+			return err
+		}
+	}
+	return testCipher(aead, true)
+}
+
+func testCipher(aead func([]byte) (cipher.AEAD, error), fips bool) error {
 	pair := func(secret byte) (a, b *Session, err error) {
 		if a, err = NewSession(Config{Local: 1, Peer: 2, aead: aead}); err != nil {
 			return nil, nil, err
@@ -22,7 +32,7 @@ func selfTest(aead func([]byte) (cipher.AEAD, error)) error {
 			return nil, nil, err
 		}
 		for _, s := range []*Session{a, b} {
-			if err := s.Install(Chain{Secret: [SecretSize]byte{secret}, Seq: 1}, 0); err != nil {
+			if err := s.Install(Chain{Secret: [SecretSize]byte{secret}, Seq: 1, FIPS: fips}, 0); err != nil {
 				return nil, nil, err
 			}
 		}

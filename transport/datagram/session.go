@@ -127,8 +127,7 @@ type Config struct {
 	// KeepOld is how long a replaced key still opens packets; 0 means DefaultKeepOld.
 	KeepOld time.Duration
 
-	// aead makes the cipher for a key of 32 bytes; nil means AES-256-GCM. It is the one place where the algorithm is
-	// chosen: by the version of the protocol and never by a packet.
+	// aead replaces the cipher of every chain, for tests of the self-test.
 	aead func(key []byte) (cipher.AEAD, error)
 }
 
@@ -141,9 +140,6 @@ func (c *Config) validate() error {
 	}
 	if c.KeepOld == 0 {
 		c.KeepOld = DefaultKeepOld
-	}
-	if c.aead == nil {
-		c.aead = newGCM
 	}
 	switch {
 	case c.Local == 0 || c.Peer == 0:
@@ -178,7 +174,8 @@ type Session struct {
 
 type chain struct {
 	seq   uint64
-	heard bool // the peer has sent something under this chain
+	aead  func(key []byte) (cipher.AEAD, error) // makes the cipher for a key of 32 bytes
+	heard bool                                  // the peer has sent something under this chain
 	// forget is when the chain is dropped, if dying.
 	forget membership.Instant
 	dying  bool
@@ -236,6 +233,8 @@ type Chain struct {
 	Seq uint64
 	// Fresh says that the peer's process is not the one that the chains so far were shared with. They are forgotten at once.
 	Fresh bool
+	// FIPS chooses the cipher of FIPS mode. The two ends agree on it in the TLS session; no packet says it.
+	FIPS bool
 }
 
 // Install adds a chain. One that is there, or older than one under which data came, is ignored: the peer uses a newer one. Otherwise an
@@ -326,7 +325,13 @@ func expand(secret []byte, info string, size int) ([]byte, error) {
 }
 
 func (s *Session) newChain(in Chain, now membership.Instant) (*chain, error) {
-	c := &chain{seq: in.Seq, since: now}
+	c := &chain{seq: in.Seq, since: now, aead: newGCM}
+	switch {
+	case s.cfg.aead != nil:
+		c.aead = s.cfg.aead
+	case in.FIPS:
+		c.aead = newCTRHMAC
+	}
 	first, err := expand(in.Secret[:], "quorate datagram epoch", 2)
 	if err != nil {
 		return nil, fmt.Errorf("derive datagram keys: %w", err)
@@ -344,11 +349,11 @@ func (s *Session) newChain(in Chain, now membership.Instant) (*chain, error) {
 		clear(b)
 	}
 	c.out = &sendKeys{number: epoch}
-	if err := s.derive(&c.sendSecret, &c.out.keys); err != nil {
+	if err := c.derive(&c.sendSecret, &c.out.keys); err != nil {
 		return nil, err
 	}
 	c.cur = &recvKeys{number: epoch}
-	if err := s.derive(&c.recvSecret, &c.cur.keys); err != nil {
+	if err := c.derive(&c.recvSecret, &c.cur.keys); err != nil {
 		return nil, err
 	}
 	if c.next, err = s.nextRecv(c); err != nil {
@@ -358,14 +363,14 @@ func (s *Session) newChain(in Chain, now membership.Instant) (*chain, error) {
 }
 
 // derive makes the keys of an epoch for all links.
-func (s *Session) derive(secret *[SecretSize]byte, keys *[membership.MaxLinks]linkKey) error {
+func (c *chain) derive(secret *[SecretSize]byte, keys *[membership.MaxLinks]linkKey) error {
 	for i := range keys {
 		b, err := expand(secret[:], fmt.Sprintf("quorate datagram link %d", i), keySize+saltSize)
 		if err != nil {
 			return fmt.Errorf("derive datagram keys: %w", err)
 		}
 		copy(keys[i].salt[:], b[keySize:])
-		keys[i].aead, err = s.cfg.aead(b[:keySize])
+		keys[i].aead, err = c.aead(b[:keySize])
 		clear(b)
 		if err != nil {
 			return fmt.Errorf("derive datagram keys: %w", err)
@@ -390,7 +395,7 @@ func (s *Session) nextRecv(c *chain) (*recvKeys, error) {
 		return nil, err
 	}
 	k := &recvKeys{number: c.cur.number + 1}
-	return k, s.derive(&c.recvSecret, &k.keys)
+	return k, c.derive(&c.recvSecret, &k.keys)
 }
 
 // Rotate makes Seal use a new key, as soon as the peer has acknowledged the present one and that is KeepOld old.
@@ -405,7 +410,7 @@ func (s *Session) rotate(c *chain, now membership.Instant) error {
 		return err
 	}
 	k := &sendKeys{number: c.out.number + 1}
-	if err := s.derive(&c.sendSecret, &k.keys); err != nil {
+	if err := c.derive(&c.sendSecret, &k.keys); err != nil {
 		return err
 	}
 	c.out, c.since, c.acked, c.force = k, now, false, false

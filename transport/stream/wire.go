@@ -134,6 +134,9 @@ const (
 	purposeBulk = 2
 )
 
+// helloFIPS is a bit of the flags that follow the boot id.
+const helloFIPS = 1
+
 // Hello is what a node says about itself when it connects.
 type Hello struct {
 	// MinVersion and MaxVersion are the protocol versions that it speaks; the endpoint fills them, and Link and Seq.
@@ -152,6 +155,8 @@ type Hello struct {
 	Feature uint32
 	// Boot is the boot id of its machine, of at most membership.MaxBoot bytes; "" = it does not say.
 	Boot string
+	// FIPS says that it runs in FIPS mode, so that heartbeats with it need the cipher of that mode.
+	FIPS bool
 
 	purpose byte
 }
@@ -179,7 +184,11 @@ func (h *Hello) encode() ([]byte, error) {
 	b = binary.BigEndian.AppendUint32(b, h.Feature)
 	boot := h.Boot[:min(len(h.Boot), membership.MaxBoot)]
 	b = append(b, byte(len(boot)))
-	return append(b, boot...), nil
+	b = append(b, boot...)
+	if h.FIPS {
+		return append(b, helloFIPS), nil
+	}
+	return append(b, 0), nil
 }
 
 // decoder takes fields from the front of a message. After a field that is not there, bad is set and all fields are zero.
@@ -240,6 +249,9 @@ func parseHello(b []byte, lo, hi uint16) (Hello, error) {
 		if d.bad || len(h.Boot) > membership.MaxBoot {
 			return h, fmt.Errorf("%w: damaged hello", ErrProtocol)
 		}
+	}
+	if len(d.b) > 0 {
+		h.FIPS = d.u8()&helloFIPS != 0
 	}
 	return h, nil
 }

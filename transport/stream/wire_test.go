@@ -27,6 +27,7 @@ func TestHello_RoundTrip(t *testing.T) {
 			Link: membership.LinkID(rapid.Byte().Draw(t, "link")), RaftID: membership.RaftID(u64.Draw(t, "raft")),
 			Incarnation: membership.Incarnation(u64.Draw(t, "incarnation")), Seq: u64.Draw(t, "seq"), Term: u64.Draw(t, "term"), Index: u64.Draw(t, "index"),
 			Boot:    rapid.StringN(0, -1, membership.MaxBoot).Draw(t, "boot"),
+			FIPS:    rapid.Bool().Draw(t, "fips"),
 			purpose: rapid.SampledFrom([]byte{purposeMain, purposeBulk}).Draw(t, "purpose"),
 		}
 		b, err := h.encode()
@@ -45,9 +46,9 @@ func TestHello_RoundTrip(t *testing.T) {
 		}
 		for n := range len(b) - 1 {
 			_, err := parseHello(b[1:1+n], 1, 1)
-			boot := 1 + len(h.Boot)
-			if (n == len(b)-1-boot || n == len(b)-1-boot-4) && err == nil {
-				continue // the releases did not send the boot id, nor the first one the feature level
+			flags, boot := len(b)-2, 1+len(h.Boot)
+			if (n == flags || n == flags-boot || n == flags-boot-4) && err == nil {
+				continue // earlier releases end before the flags, the boot id or the feature level
 			}
 			if !errors.Is(err, ErrProtocol) {
 				t.Fatalf("parseHello() of %d bytes = %v, want %v", n, err, ErrProtocol)

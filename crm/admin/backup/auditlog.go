@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 
 	"filippo.io/age"
+
+	"github.com/quorate/quorate/agents/sealed"
 )
 
 // AuditData stands for the audit log among the data beside a backup. No resource can have this name.
@@ -43,11 +45,11 @@ func (m *Machine) takeAudit(ctx context.Context, o *Order, b *Content, name stri
 
 // packAudit writes an encrypted tar file with the folders NODE and copies, and returns the size of the logs.
 func (m *Machine) packAudit(to io.Writer, node string, recipients []age.Recipient) (size int64, err error) {
-	sealed, err := age.Encrypt(to, recipients...)
+	encrypted, err := sealed.Encrypt(to, recipients...)
 	if err != nil {
 		return 0, err
 	}
-	t := tar.NewWriter(sealed)
+	t := tar.NewWriter(encrypted)
 	for _, folder := range [][2]string{{"runner/audit", node}, {"node/audit-copies", "copies"}} {
 		// The node process owns the copies, and a link of its making must lead root nowhere else.
 		root, err := os.OpenRoot(filepath.Join(m.Var, folder[0]))
@@ -69,7 +71,7 @@ func (m *Machine) packAudit(to io.Writer, node string, recipients []age.Recipien
 			return 0, err
 		}
 	}
-	return size, errors.Join(t.Close(), sealed.Close())
+	return size, errors.Join(t.Close(), encrypted.Close())
 }
 
 // packFile adds a file as long as it is now: the log grows meanwhile.

@@ -4,7 +4,7 @@
 //
 //	age --decrypt -i KEY FILE | tar -x
 //
-// reads it where this program is not at hand. It holds, in this order:
+// reads it where this program is not at hand. For the keys of FIPS mode, agents/sealed has a form of its own. It holds, in this order:
 //
 //	manifest.json       what it is of, and the SHA-256 of each file that follows
 //	manifest.sig        Ed25519 signature of "quorate backup 1\n" and the text of manifest.json
@@ -38,6 +38,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/quorate/quorate/agents/contract"
+	"github.com/quorate/quorate/agents/sealed"
 )
 
 // Format is what the manifest says first.
@@ -154,7 +155,7 @@ func Write(w io.Writer, c *Content, key ed25519.PrivateKey, recipients ...age.Re
 	if err != nil {
 		return err
 	}
-	out, err := age.Encrypt(w, recipients...)
+	out, err := sealed.Encrypt(w, recipients...)
 	if err != nil {
 		return err
 	}
@@ -191,11 +192,13 @@ func sum(data []byte) string {
 
 // Read reads a whole backup, and refuses it unless each byte is as its signer wrote it. Whether the signer is to be trusted is for the caller to say.
 func Read(r io.Reader, identities ...age.Identity) (*Content, error) {
-	plain, err := age.Decrypt(r, identities...)
+	plain, err := sealed.Decrypt(r, identities...)
 	var other *age.NoIdentityMatchError
 	switch {
 	case errors.As(err, &other):
 		return nil, errors.New("the backup is for other recipients: none of the identities opens it")
+	case errors.Is(err, sealed.ErrAge):
+		return nil, err
 	case err != nil:
 		return nil, fmt.Errorf("this is no backup, or its beginning is damaged: %w", err)
 	}

@@ -51,7 +51,7 @@ func (m *Machine) Create(ctx context.Context, cl *client.Client, o *Order) (*Sum
 			return nil, admin.Failf("no-recipient", "nobody is named who can read the backup").
 				Next("crm backup key FILE, on a machine outside the cluster, makes a key; write the recipient that it prints into %s, or give --recipient", m.RecipientsFile())
 		}
-		if o.Recipients, err = age.ParseRecipients(sealed.KeyLines(text)); err != nil {
+		if o.Recipients, err = sealed.ParseRecipients(text); err != nil {
 			return nil, admin.Failf("no-recipient", "%s: %w", m.RecipientsFile(), err)
 		}
 	}
@@ -208,7 +208,14 @@ func (m *Machine) backupContent(ctx context.Context, cl *client.Client, open *se
 
 // onceOnly makes an identity for one use, of a kind that goes together with the recipients.
 func onceOnly(with []age.Recipient) (age.Identity, age.Recipient, error) {
-	if _, hybrid := with[0].(*age.HybridRecipient); hybrid {
+	switch with[0].(type) {
+	case *sealed.Recipient:
+		id, err := sealed.NewIdentity()
+		if err != nil {
+			return nil, nil, err
+		}
+		return id, id.Recipient(), nil
+	case *age.HybridRecipient:
 		id, err := age.GenerateHybridIdentity()
 		if err != nil {
 			return nil, nil, err

@@ -18,6 +18,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/quorate/quorate/agents/sealed"
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
@@ -165,7 +166,7 @@ func copyData(to io.Writer, file io.Reader, d *Data, identities []age.Identity) 
 	sum := sha256.New()
 	in := io.TeeReader(file, sum)
 	if len(identities) > 0 {
-		plain, err := age.Decrypt(in, identities...)
+		plain, err := sealed.Decrypt(in, identities...)
 		if err != nil {
 			return admin.Failf("bad-backup", "%s: %w", d.File, err)
 		}
@@ -186,7 +187,7 @@ func copyData(to io.Writer, file io.Reader, d *Data, identities []age.Identity) 
 }
 
 // GiveData writes nothing before all is known to be right. The data may be larger than the free disk, so they are read twice. The
-// second time they must begin alike: the header of age holds the key that proves each later piece.
+// second time they must begin alike: the header holds the key that proves each later piece.
 func GiveData(to io.Writer, from Source, path string, d *Data, identities []age.Identity) error {
 	const header = 1 << 20
 	var first []byte

@@ -6,6 +6,7 @@ package integrity
 
 import (
 	"bytes"
+	"crypto/fips140"
 	"crypto/md5" // what dpkg keeps; it is no proof, and only says that nobody needs to be woken
 	"crypto/sha256"
 	"encoding/hex"
@@ -194,10 +195,14 @@ func (f *file) read(path string) error {
 	}
 	defer in.Close()
 	sha, sum := sha256.New(), md5.New()
-	if _, err := io.Copy(io.MultiWriter(sha, sum), in); err != nil {
+	fips140.WithoutEnforcement(func() { // for MD5
+		if _, err = io.Copy(io.MultiWriter(sha, sum), in); err == nil {
+			f.SHA256, f.MD5 = hex.EncodeToString(sha.Sum(nil)), hex.EncodeToString(sum.Sum(nil))
+		}
+	})
+	if err != nil {
 		return fmt.Errorf("read %s: %w", path, err)
 	}
-	f.SHA256, f.MD5 = hex.EncodeToString(sha.Sum(nil)), hex.EncodeToString(sum.Sum(nil))
 	return nil
 }
 

@@ -1,14 +1,13 @@
 package compat
 
 import (
-	"crypto/md5"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/xmltree"
+	"github.com/quorate/quorate/crm/transition"
 )
 
 // diffOptions are the options of crm_diff.
@@ -138,6 +137,5 @@ func digest(root *xmltree.Element, versioned bool) string {
 		root.Compact(&b)
 		b.WriteByte('\n')
 	}
-	sum := md5.Sum([]byte(b.String()))
-	return hex.EncodeToString(sum[:])
+	return transition.MD5(b.String())
 }

@@ -27,7 +27,7 @@ import (
 
 func backupLevel() *level {
 	return &level{name: "backup", help: "Backups: one encrypted file from which the cluster can be made again on empty machines.", commands: []*row{
-		{name: "key", args: "FILE", example: "crm backup key backup.key", help: "make a key that opens backups, and print the recipient that belongs to it; keep the file away from the cluster", run: (*Shell).cmdBackupKey},
+		{name: "key", args: "[--fips] FILE", example: "crm backup key backup.key", help: "make a key that opens backups, and print the recipient that belongs to it; keep the file away from the cluster. With --fips, and in FIPS mode, the key is one of P-256", run: (*Shell).cmdBackupKey},
 		{name: "create", json: true, args: "[--recipient AGE1...]... [--recipients FILE] [--keep N] [--audit] [--data-time TIME] [--data-size GIB] [FOLDER | --program PROGRAM [--fetch PROGRAM]]", example: "crm backup create --keep 30 /mnt/backup",
 			help: "write a backup, read it back, restore it in memory, and have that cluster lose each node. The data of resources whose meta-attribute backup names a program in /etc/quorate/backup.d are put beside it, each within an hour and 100 GiB if nothing else is said; with --audit also the audit log of this node and its copies of others", run: (*Shell).cmdBackupCreate},
 		{name: "list", json: true, args: "[FOLDER | --fetch PROGRAM]", example: "crm backup list /mnt/backup", help: "list the backups in a folder, or those that a program can fetch: it prints their names, and with a name as argument that file", run: (*Shell).cmdBackupList},
@@ -95,7 +95,7 @@ func (s *Shell) backupOptions(c *call, known ...string) (*backupOptions, error) 
 					return nil, err
 				}
 			}
-			list, err := age.ParseRecipients(sealed.KeyLines(text))
+			list, err := sealed.ParseRecipients(text)
 			if err != nil {
 				return nil, c.usage("%s %s: %v; \"crm backup key FILE\" makes a key and prints its recipient", name, value, err)
 			}
@@ -105,7 +105,10 @@ func (s *Shell) backupOptions(c *call, known ...string) (*backupOptions, error) 
 			if err != nil {
 				return nil, err
 			}
-			list, err := age.ParseIdentities(sealed.KeyLines(text))
+			list, err := sealed.ParseIdentities(text)
+			if errors.Is(err, sealed.ErrAge) {
+				return nil, failf("bad-backup", "%s: %w", value, err)
+			}
 			if err != nil {
 				return nil, failf("bad-backup", "%s is no file with a key that opens backups: %w", value, err)
 			}
@@ -144,10 +147,12 @@ func (s *Shell) backupOptions(c *call, known ...string) (*backupOptions, error) 
 }
 
 func (s *Shell) cmdBackupKey(c *call) error {
+	fips := slices.Contains(c.args, "--fips")
+	c.args = slices.DeleteFunc(slices.Clone(c.args), func(arg string) bool { return arg == "--fips" })
 	if err := c.want(1, 1); err != nil {
 		return err
 	}
-	id, err := age.GenerateX25519Identity()
+	id, recipient, err := sealed.NewKeyPair(fips)
 	if err != nil {
 		return err
 	}
@@ -155,11 +160,11 @@ func (s *Shell) cmdBackupKey(c *call) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(f, "# opens backups of Quorate for %s\n%s\n", id.Recipient(), id)
+	_, err = fmt.Fprintf(f, "# opens backups of Quorate for %s\n%s\n", recipient, id)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	s.printf("%s\n", id.Recipient())
+	s.printf("%s\n", recipient)
 	if s.cfg.Terminal {
 		s.info("that is the recipient: put it into %s on the nodes, and keep %s elsewhere, in two places: without it no backup can be read", s.machine().RecipientsFile(), c.args[0])
 	}
