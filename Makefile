@@ -36,6 +36,7 @@ build: ## bin/quorated, bin/crm and the compatibility names
 	$(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/...
 	@for n in $(COMPAT); do ln -sf crm bin/$$n; done
 	@bin/crm --manuals bin/man && cp cmd/packaging/quorated.8 bin/man/
+	@sh agents/fallback/assemble.sh bin/resource.d
 
 CROSS ?= arm64 arm ppc64le s390x 386
 

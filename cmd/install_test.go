@@ -23,7 +23,7 @@ func TestInstall_BesideCrmsh(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, name := range []string{"quorated", "crm", "quorate-web"} {
+	for _, name := range []string{"quorated", "crm", "quorate-web", "resource.d/pacemaker/ping"} {
 		write(filepath.Join(top, "bin", name), "github.com/quorate/quorate")
 	}
 	for _, name := range []string{"cmd", "docs", "examples", "README.md", "LICENSE"} {
@@ -35,6 +35,7 @@ func TestInstall_BesideCrmsh(t *testing.T) {
 	own := filepath.Join(dest, "usr/share/quorate/crm.bash")
 	unit := filepath.Join(dest, "usr/share/doc/quorate/examples/backup/quorate-backup.timer")
 	zsh := filepath.Join(dest, "usr/share/zsh/site-functions/_crm")
+	agent := filepath.Join(dest, "usr/libexec/quorate/resource.d/pacemaker/ping")
 	write(theirs, "of crmsh")
 	there := func(path string) bool { _, err := os.Stat(path); return err == nil }
 	for _, step := range []struct {
@@ -51,6 +52,9 @@ func TestInstall_BesideCrmsh(t *testing.T) {
 		}
 		if out, err := exec.Command("find", dest, "-type", "f", "-perm", "/6002").CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("after %s these are setuid, setgid or open to all: %s %v", step.verb, out, err)
+		}
+		if there(agent) != step.installed || there(filepath.Join(dest, "usr/libexec/quorate")) != step.installed {
+			t.Errorf("after %s: own agents %v", step.verb, there(agent))
 		}
 		if there(own) != step.installed || there(zsh) != step.installed || there(unit) != step.installed {
 			t.Errorf("after %s: own completion for bash %v, for zsh %v, examples %v", step.verb, there(own), there(zsh), there(unit))

@@ -102,8 +102,8 @@ func (a *Agent) Run(ctx context.Context, req agents.Request, secrets map[string]
 // Metadata implements agents.Agent: the XML text that the agent prints for meta-data. It is remembered
 // until the file changes.
 func (a *Agent) Metadata(ctx context.Context, ref agents.Ref) ([]byte, error) {
-	if ref == connectionAgent {
-		return []byte(connectionMetadata), nil
+	if ref == agents.Connection {
+		return []byte(agents.ConnectionMetadata), nil
 	}
 	program, err := a.find(ref)
 	if err != nil {

@@ -80,6 +80,7 @@ install_all() {
     put 0755 "$PROGRAMS/quorated" "$PREFIX/sbin/quorated"
     put 0755 "$PROGRAMS/crm" "$tools/crm"
     put 0755 "$PROGRAMS/quorate-web" "$tools/quorate-web"
+    for f in bin/resource.d/pacemaker/*; do put 0755 "$f" "$tools/${f#bin/}"; done
     # Whole paths: the tool that makes the packages takes a link to a name beside it for a folder.
     for name in $names; do link "$tools/crm" "$tools/$name"; done
     for name in $typed; do link "$tools/crm" "$COMPAT_DIR/$name"; done
@@ -140,7 +141,7 @@ uninstall_all() {
     find "$DESTDIR$PREFIX/share/doc/quorate" -depth -type d -exec rmdir {} \; 2>/dev/null || true
     conf=$DESTDIR/etc/corosync/corosync.conf
     case $(readlink "$conf" || true) in /run/quorate/*) rm "$conf" ;; esac
-    for dir in "$tools" "$share/alerts" "$share" "$PREFIX/lib/systemd/system/libpod-.scope.d" $daemons /var/lib/pacemaker/cib /var/lib/pacemaker; do
+    for dir in "$tools/resource.d/pacemaker" "$tools/resource.d" "$tools" "$share/alerts" "$share" "$PREFIX/lib/systemd/system/libpod-.scope.d" $daemons /var/lib/pacemaker/cib /var/lib/pacemaker; do
         rmdir "$DESTDIR$dir" 2>/dev/null || true
     done
     case $COMPAT_DIR in */quorate/*) rmdir "$DESTDIR$COMPAT_DIR" "$DESTDIR$(dirname "$COMPAT_DIR")" 2>/dev/null || true ;; esac

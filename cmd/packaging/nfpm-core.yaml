@@ -19,10 +19,11 @@ contents:
     type: tree
 overrides:
   deb:
-    recommends: [resource-agents, fence-agents]
+    # Ubuntu has split each of the two packages, and its -extra has most of the agents.
+    recommends: ["resource-agents | resource-agents-extra", "resource-agents | resource-agents-base", "fence-agents | fence-agents-extra", "fence-agents | fence-agents-base", iputils-ping]
     replaces: ["quorate (<< @DEB_VERSION@)"] # older ones have these files themselves
   rpm:
-    recommends: [resource-agents, fence-agents-all]
+    recommends: [resource-agents, "(fence-agents-all or fence-agents)", iputils]
 # Without this dpkg would install such an older one beside this package, and keep the newer programs without a word.
 deb:
   breaks: ["quorate (<< @DEB_VERSION@)"]

@@ -399,7 +399,7 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 		}
 		return out, nil
 	}
-	agentDirs, err := dirs(append(cfg.AgentDirs, "/usr/lib/ocf/resource.d"))
+	agentDirs, err := dirs(slices.Concat(cfg.AgentDirs, []string{"/usr/lib/ocf/resource.d"}, fallbackAgents(owner)))
 	if err != nil {
 		return nil, err
 	}

@@ -28,6 +28,18 @@ func installedTools() string {
 	return systemTools
 }
 
+// fallbackAgents names the folder with Quorate's own agents (agents/fallback), which lies beside crm. A folder that others could replace is left
+// out, since it would turn each agent that is not installed into one that is refused.
+func fallbackAgents(owner subprocess.Owner) []string {
+	for _, beside := range []string{programDir(), installedTools()} {
+		dir := filepath.Join(beside, "resource.d")
+		if _, err := os.Stat(dir); err == nil && owner.CheckAbove(dir) == nil {
+			return []string{dir}
+		}
+	}
+	return nil
+}
+
 // programDir is the folder of this program.
 func programDir() string {
 	self, _ := os.Executable() // without /proc it is "", and nothing is found there

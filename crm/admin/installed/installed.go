@@ -38,6 +38,26 @@ const (
 type Agents struct {
 	// Root is the folder that has resource.d, as OCF_ROOT names it; "" = OCFRoot.
 	Root string
+	// Fallback is the folder with Quorate's own agents (PROVIDER/TYPE), for those that Root lacks; "" = none.
+	Fallback string
+}
+
+// Here returns the agents of this machine, with Quorate's own from beside this program. Who names a root other than the usual one means its agents alone.
+func Here(root string) Agents {
+	self, err := os.Executable()
+	if err != nil || root != "" && filepath.Clean(root) != OCFRoot {
+		return Agents{Root: root}
+	}
+	return Agents{Fallback: filepath.Join(filepath.Dir(self), "resource.d")}
+}
+
+// folders are searched for OCF agents, in this order.
+func (a Agents) folders() []string {
+	dirs := []string{filepath.Join(a.root(), "resource.d")}
+	if a.Fallback != "" {
+		dirs = append(dirs, a.Fallback)
+	}
+	return dirs
 }
 
 func (a Agents) root() string { return cmp.Or(a.Root, OCFRoot) }
@@ -47,12 +67,14 @@ func (a Agents) List(class string) (names []string, err error) {
 	kind, provider, _ := strings.Cut(class, ":")
 	switch kind {
 	case agents.ClassOCF:
-		for _, p := range Folders(filepath.Join(a.root(), "resource.d")) {
-			if provider != "" && p != provider {
-				continue
-			}
-			for _, name := range Programs(filepath.Join(a.root(), "resource.d", p)) {
-				names = append(names, "ocf:"+p+":"+name)
+		for _, dir := range a.folders() {
+			for _, p := range Folders(dir) {
+				if provider != "" && p != provider {
+					continue
+				}
+				for _, name := range Programs(filepath.Join(dir, p)) {
+					names = append(names, "ocf:"+p+":"+name)
+				}
 			}
 		}
 	case agents.ClassFence:
@@ -108,9 +130,13 @@ func Programs(dir string) (names []string) {
 func (a Agents) Metadata(ctx context.Context, ref agents.Ref) ([]byte, error) {
 	switch ref.Class {
 	case agents.ClassOCF:
-		return a.FileMetadata(ctx, a.file(ref))
+		text, err := a.FileMetadata(ctx, a.File(ref))
+		if ref == agents.Connection && errors.Is(err, os.ErrNotExist) {
+			return []byte(agents.ConnectionMetadata), nil
+		}
+		return text, err
 	case agents.ClassFence:
-		return metadata(ctx, a.file(ref), nil, "action=metadata\n")
+		return metadata(ctx, a.File(ref), nil, "action=metadata\n")
 	}
 	name := ref.Type
 	if template, _, isInstance := strings.Cut(name, "@"); isInstance {
@@ -146,7 +172,7 @@ type Answer struct {
 
 // Validate has an OCF or fence agent check parameters for a resource of that name. level is OCF_CHECK_LEVEL; "" = none.
 func (a Agents) Validate(ctx context.Context, ref agents.Ref, resource, level string, params map[string]string) (Answer, error) {
-	file := a.file(ref)
+	file := a.File(ref)
 	env, input := a.environment(file, resource), "action=validate-all\n"
 	if level != "" {
 		env = append(env, "OCF_CHECK_LEVEL="+level)
@@ -168,11 +194,18 @@ func (a Agents) Validate(ctx context.Context, ref agents.Ref, resource, level st
 	return Answer{}, err
 }
 
-func (a Agents) file(ref agents.Ref) string {
+// File is the program of an OCF or fence agent. For one that is not installed it is where the distribution would put it.
+func (a Agents) File(ref agents.Ref) string {
 	if ref.Class == agents.ClassFence {
 		return filepath.Join(FenceDir, ref.Type)
 	}
-	return filepath.Join(a.root(), "resource.d", ref.Provider, ref.Type)
+	for _, dir := range a.folders() {
+		file := filepath.Join(dir, ref.Provider, ref.Type)
+		if _, err := os.Lstat(file); err == nil {
+			return file
+		}
+	}
+	return filepath.Join(a.folders()[0], ref.Provider, ref.Type)
 }
 
 func (a Agents) environment(file, resource string) []string {

@@ -186,10 +186,8 @@ func (s *surveyor) logins(ctx context.Context, nodes []string) {
 func (s *surveyor) agent(ref agents.Ref) {
 	var name string
 	switch ref.Class {
-	case agents.ClassOCF:
-		name = filepath.Join(installed.OCFRoot, "resource.d", ref.Provider, ref.Type)
-	case agents.ClassFence:
-		name = filepath.Join(installed.FenceDir, ref.Type)
+	case agents.ClassOCF, agents.ClassFence:
+		name = installed.Here("").File(ref)
 	case agents.ClassLSB:
 		name = filepath.Join(installed.InitDir, ref.Type)
 	default:

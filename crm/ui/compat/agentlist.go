@@ -16,7 +16,7 @@ import (
 )
 
 // localAgents are the agents of this machine.
-func localAgents() installed.Agents { return installed.Agents{Root: os.Getenv("OCF_ROOT")} }
+func localAgents() installed.Agents { return installed.Here(os.Getenv("OCF_ROOT")) }
 
 // askAgents asks the daemon, which knows where its agents are. Where the tools work on a file or no daemon runs, it asks
 // this machine: agents are files, and need no cluster.

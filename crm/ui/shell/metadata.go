@@ -47,20 +47,16 @@ func (s *Shell) metadataText(ctx context.Context, name string) ([]byte, error) {
 	if b, ok := s.source().(*editor.Live); ok {
 		return admin.AgentsOf(b.Client).Text(ctx, name)
 	}
-	var file string
 	switch ref.Class {
 	case "ocf":
-		dir := filepath.Join(s.ocfRoot(), "resource.d", ref.Provider)
-		if st, err := os.Stat(dir); err != nil || !st.IsDir() {
-			if len(installed.Folders(filepath.Join(s.ocfRoot(), "resource.d"))) > 0 {
-				return nil, verify.ErrNoAgent
-			}
+		if !s.hasOCFAgents() {
 			return nil, fmt.Errorf("%w: no OCF agents are installed here", verify.ErrNoMetadata)
 		}
-		file = filepath.Join(dir, ref.Type)
-		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+		text, err := installed.Here(s.ocfRoot()).Metadata(ctx, ref)
+		if errors.Is(err, fs.ErrNotExist) {
 			return nil, verify.ErrNoAgent
 		}
+		return text, err
 	case "stonith":
 		if strings.HasPrefix(ref.Type, "fence_") && slices.ContainsFunc(installed.Programs(installed.FenceDir), func(n string) bool { return strings.HasPrefix(n, "fence_") }) {
 			return nil, presence(installed.FenceDir, ref.Type)
@@ -70,10 +66,13 @@ func (s *Shell) metadataText(ctx context.Context, name string) ([]byte, error) {
 		return nil, presence("/etc/init.d", ref.Type)
 	case "systemd":
 		return nil, presence("/lib/systemd/system", ref.Type+".service", "/etc/systemd/system/"+ref.Type+".service", instanceOf(ref.Type))
-	default:
-		return nil, verify.ErrNoMetadata
 	}
-	return installed.Agents{Root: s.ocfRoot()}.FileMetadata(ctx, file)
+	return nil, verify.ErrNoMetadata
+}
+
+// hasOCFAgents reports whether this machine has OCF agents besides Quorate's own. If not, it is no node, and says nothing about the agents in a file.
+func (s *Shell) hasOCFAgents() bool {
+	return len(installed.Folders(filepath.Join(s.ocfRoot(), "resource.d"))) > 0
 }
 
 // noAgent is the error about an agent that does not exist, with the nearest that does.
@@ -118,5 +117,8 @@ func (s *Shell) listAgents(ctx context.Context, class string) ([]string, error) 
 		}
 		return list, explain(err)
 	}
-	return installed.Agents{Root: s.ocfRoot()}.List(class)
+	if !s.hasOCFAgents() {
+		return installed.Agents{Root: s.ocfRoot()}.List(class)
+	}
+	return installed.Here(s.ocfRoot()).List(class)
 }

@@ -30,6 +30,9 @@ func (s *Shell) agentFile(ref agents.Ref) string {
 	if s.ocfRoot() != installed.OCFRoot { // who names a root means the agent there
 		dirs = append([]string{dirs[len(dirs)-1]}, settings.Dirs...)
 	}
+	if own := installed.Here(s.ocfRoot()).Fallback; own != "" {
+		dirs = append(dirs, own)
+	}
 	for _, dir := range dirs {
 		file := filepath.Join(dir, ref.Provider, ref.Type)
 		if _, err := os.Stat(file); err == nil {

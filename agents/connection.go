@@ -1,11 +1,10 @@
-package ocf
+package agents
 
-import "github.com/quorate/quorate/agents"
+// Connection stands for the connection to a remote node. The daemon carries out its operations itself, so it has no file.
+var Connection = Ref{Class: ClassOCF, Provider: "pacemaker", Type: "remote"}
 
-// connectionAgent stands for the connection to a remote node. The daemon carries out its operations itself, so it has no file.
-var connectionAgent = agents.Ref{Class: agents.ClassOCF, Provider: "pacemaker", Type: "remote"}
-
-const connectionMetadata = `<?xml version="1.0"?>
+// ConnectionMetadata describes Connection.
+const ConnectionMetadata = `<?xml version="1.0"?>
 <resource-agent name="remote" version="1.0">
   <version>1.1</version>
   <longdesc lang="en">The connection to a remote node, which has the name of this resource. The machine runs quorated, and has joined with
