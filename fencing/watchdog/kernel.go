@@ -1,6 +1,7 @@
 package watchdog
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -24,11 +25,13 @@ type kernel struct {
 
 // driver is the ioctl interface of a watchdog.
 type driver interface {
-	options(fd int) (uint32, error)
+	support(fd int) (identity string, options uint32, err error)
 	set(fd int, request uint, seconds int) error
 	get(fd int, request uint) (int, error)
 	// nowayout reports whether the watchdog is known to run on whatever is done to it.
 	nowayout(fd int) bool
+	// ipmiAction is what the IPMI watchdog does when its time is over; "" = that is not known.
+	ipmiAction() string
 }
 
 // Open arms a watchdog of the kernel, such as /dev/watchdog, if it can be relied on to reset the machine after t.
@@ -63,10 +66,22 @@ func (d *kernel) open() error {
 	return nil
 }
 
+// knownTimes says, by the identity of a driver, which times it takes.
+var knownTimes = map[string]string{
+	"z Watchdog": "diag288 needs 15 s or more",
+	"iTCO_wdt":   "some chipsets need from 5 to 76 s",
+}
+
 // configure sets the times of the open device, and checks by its own answers that it does what the node will report.
 func (d *kernel) configure() error {
 	fd := int(d.file.Fd())
-	options, err := d.driver.options(fd)
+	identity, options, err := d.driver.support(fd)
+	if err == nil && identity == ipmiIdentity {
+		if err := d.prepareIPMI(fd); err != nil {
+			return err
+		}
+		options = ipmiOptions
+	}
 	switch {
 	case err != nil:
 		return fmt.Errorf("it does not say what it supports: %w", err)
@@ -77,7 +92,7 @@ func (d *kernel) configure() error {
 	}
 	if options&unix.WDIOF_SETTIMEOUT != 0 {
 		if err := d.driver.set(fd, unix.WDIOC_SETTIMEOUT, d.seconds); err != nil {
-			return fmt.Errorf("it does not take a time of %d s: %w", d.seconds, err)
+			return fmt.Errorf("it does not take a time of %d s (%s): %w", d.seconds, cmp.Or(knownTimes[identity], "set another one"), err)
 		}
 	}
 	early := 0
@@ -155,12 +170,14 @@ func (d *kernel) close() error {
 // ioctls is the driver of a real device.
 type ioctls struct{}
 
-func (ioctls) options(fd int) (uint32, error) {
+func (ioctls) ipmiAction() string { return IPMI("/sys", "action") }
+
+func (ioctls) support(fd int) (string, uint32, error) {
 	info, err := unix.IoctlGetWatchdogInfo(fd)
 	if err != nil {
-		return 0, err
+		return "", 0, err
 	}
-	return info.Options, nil
+	return unix.ByteSliceToString(info.Identity[:]), info.Options, nil
 }
 
 func (ioctls) set(fd int, request uint, seconds int) error {

@@ -12,6 +12,9 @@ import (
 
 // fakeDriver answers as drivers do that cannot keep every time.
 type fakeDriver struct {
+	identity   string
+	action     string // of IPMI
+	least      int    // timeout that it takes
 	flags      uint32
 	noWayOut   bool
 	refuses    uint // this request
@@ -30,12 +33,17 @@ func (d *fakeDriver) answer(request uint) error {
 	return nil
 }
 
-func (d *fakeDriver) options(int) (uint32, error) { return d.flags, d.answer(unix.WDIOC_GETSUPPORT) }
-func (d *fakeDriver) nowayout(int) bool           { return d.noWayOut }
+func (d *fakeDriver) support(int) (string, uint32, error) {
+	return d.identity, d.flags, d.answer(unix.WDIOC_GETSUPPORT)
+}
+func (d *fakeDriver) ipmiAction() string { return d.action }
+func (d *fakeDriver) nowayout(int) bool  { return d.noWayOut }
 
 func (d *fakeDriver) set(_ int, request uint, seconds int) error {
 	switch {
 	case request == d.refuses:
+	case request == unix.WDIOC_SETTIMEOUT && seconds < d.least:
+		return unix.EINVAL
 	case request == unix.WDIOC_SETTIMEOUT:
 		d.timeout = seconds
 	case seconds > 0 && d.fixedEarly > 0:
@@ -93,6 +101,13 @@ func TestKernel(t *testing.T) {
 		{"refuses the time", 20, fakeDriver{flags: usualFlags, refuses: unix.WDIOC_SETTIMEOUT}, 0, "does not take a time of 20 s"},
 		{"does not tell its time", 20, fakeDriver{flags: usualFlags, refuses: unix.WDIOC_GETTIMEOUT}, 0, "does not tell"},
 		{"stops at a close", 5, fakeDriver{flags: unix.WDIOF_SETTIMEOUT}, 0, "nowayout=1"},
+		// These answer as the drivers of Linux 6.1 do.
+		{"ipmi_watchdog", 5, fakeDriver{identity: "IPMI", action: "reset", timeout: 10, early: 8}, 0, ""},
+		{"ipmi_watchdog without an action", 5, fakeDriver{identity: "IPMI", action: "none"}, 0, "action=reset"},
+		{"ipmi_watchdog without a BMC", 5, fakeDriver{identity: "IPMI", action: "reset", refuses: unix.WDIOC_SETPRETIMEOUT}, 0, "BMC does not answer"},
+		{"iTCO_wdt, version 1", 3, fakeDriver{identity: "iTCO_wdt", flags: usualFlags, least: 5}, 0, "from 5 to 76 s"},
+		{"diag288_wdt", 15, fakeDriver{identity: "z Watchdog", flags: usualFlags, least: 15}, 0, ""},
+		{"diag288_wdt with the default time", 5, fakeDriver{identity: "z Watchdog", flags: usualFlags, least: 15}, 0, "needs 15 s"},
 		{"alarm only", 5, fakeDriver{flags: usualFlags | unix.WDIOF_ALARMONLY}, 0, "resets nothing"},
 	} {
 		path, written := deviceFile(t)

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/fencing/disk"
+	"github.com/quorate/quorate/fencing/watchdog"
 )
 
 // settingsFile is the daemon's. A move adds [watchdog] between two marks, and the way back takes that out again.
@@ -161,6 +162,9 @@ func noWayOut(device string) bool {
 	}
 	name := filepath.Base(device)
 	if name == "watchdog" {
+		if watchdog.IPMI("/sys", "nowayout") == "Y" {
+			return true
+		}
 		name = "watchdog0"
 	}
 	text, _ := os.ReadFile(filepath.Join("/sys/class/watchdog", name, "nowayout")) // without the file nothing is known

@@ -142,11 +142,11 @@ func TestKernelWatchdogs(t *testing.T) {
 	if got := kernelWatchdogs(dir); len(got) != 1 || !strings.Contains(got[0], "no watchdog of the kernel") {
 		t.Errorf("kernelWatchdogs() = %q", got)
 	}
-	if err := os.Mkdir(filepath.Join(dir, "watchdog0"), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir, "class/watchdog/watchdog0"), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{"identity": "Test Dog\n", "nowayout": "1\n", "state": "inactive\n"} {
-		if err := os.WriteFile(filepath.Join(dir, "watchdog0", name), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "class/watchdog/watchdog0", name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}

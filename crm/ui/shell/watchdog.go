@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/fencing/watchdog"
 )
 
 func (s *Shell) cmdWatchdog(c *call) error {
 	if !slices.Equal(c.args, []string{"test"}) {
 		return c.usage("want test")
 	}
-	own := kernelWatchdogs("/sys/class/watchdog")
+	own := kernelWatchdogs("/sys")
 	if !c.json {
 		s.printf("%s\n", strings.Join(own, "\n"))
 	}
@@ -37,8 +38,16 @@ func (s *Shell) cmdWatchdog(c *call) error {
 }
 
 // kernelWatchdogs says what the kernel tells of the watchdogs of this machine. To open one would arm it.
-func kernelWatchdogs(dir string) (lines []string) {
-	list, _ := filepath.Glob(filepath.Join(dir, "watchdog*"))
+func kernelWatchdogs(sysfs string) (lines []string) {
+	const unstoppable = ", which cannot be stopped once it is armed (nowayout): after \"crm cluster stop\" the machine is reset, too"
+	if action := watchdog.IPMI(sysfs, "action"); action != "" {
+		line := "This machine has the driver ipmi_watchdog with action=" + action + ", as /dev/watchdog if it was loaded first"
+		if watchdog.IPMI(sysfs, "nowayout") == "Y" {
+			line += unstoppable
+		}
+		lines = append(lines, line)
+	}
+	list, _ := filepath.Glob(filepath.Join(sysfs, "class/watchdog/watchdog*"))
 	for _, path := range list {
 		read := func(name string) string {
 			text, _ := os.ReadFile(filepath.Join(path, name))
@@ -49,7 +58,7 @@ func kernelWatchdogs(dir string) (lines []string) {
 			line += ", armed"
 		}
 		if read("nowayout") == "1" {
-			line += ", which cannot be stopped once it is armed (nowayout): after \"crm cluster stop\" the machine is reset, too"
+			line += unstoppable
 		}
 		lines = append(lines, line)
 	}
