@@ -21,6 +21,38 @@ func WithoutSecretsBut(doc *Document, private Private, kept func(kind, id string
 	return out
 }
 
+// WithoutNamed returns a copy of a document in which all values are masked for whose names hide is true, and these values.
+func WithoutNamed(doc *Document, hide func(name string) bool) (masked *Document, values []string) {
+	masked = doc.Clone()
+	visit := func(x Setting) {
+		if *x.Value != "" && *x.Value != Hidden && hide(x.Name) {
+			values = append(values, *x.Value)
+			*x.Value = Hidden
+		}
+	}
+	each := func(o Object) {
+		eachSetting(&o, visit)
+		eachText(&o, visit)
+	}
+	Objects(&masked.Config, func(_, _ string, o Object) { each(o) })
+	for _, o := range statusObjects(masked) {
+		each(o)
+	}
+	return masked, values
+}
+
+// statusObjects gives the attributes of nodes and tickets the form of objects. They point into the document.
+func statusObjects(doc *Document) (list []Object) {
+	for i := range doc.Status.Nodes {
+		n := &doc.Status.Nodes[i]
+		list = append(list, Object{Node: &Node{Attributes: n.Attributes, Utilization: n.Utilization}})
+	}
+	for i := range doc.Status.Tickets {
+		list = append(list, Object{Node: &Node{Extra: doc.Status.Tickets[i].Extra}})
+	}
+	return list
+}
+
 // valuesToMask points to the secrets in configuration and status.
 func valuesToMask(doc *Document, private Private, kept func(kind, id string) bool) (list []*string) {
 	s := NewSecrets(&doc.Config, private)
@@ -34,12 +66,8 @@ func valuesToMask(doc *Document, private Private, kept func(kind, id string) boo
 			add(found)
 		}
 	})
-	for i := range doc.Status.Nodes {
-		n := &doc.Status.Nodes[i]
-		add(s.masked(&Object{Node: &Node{Attributes: n.Attributes, Utilization: n.Utilization}}))
-	}
-	for i := range doc.Status.Tickets {
-		add(s.masked(&Object{Node: &Node{Extra: doc.Status.Tickets[i].Extra}}))
+	for _, o := range statusObjects(doc) {
+		add(s.masked(&o))
 	}
 	return list
 }

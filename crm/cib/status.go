@@ -48,7 +48,7 @@ type ResourceHistory struct {
 // HistoryOp is one lrm_rsc_op: the recorded result (or start) of an operation.
 //
 // Numbers that are absent in the record have the value that docs/policy/state.md gives them: CallID -1,
-// RC NoRC, Status NoStatus, times -1.
+// RC 0 (NoRC if it is no number), Status NoStatus, times -1.
 type HistoryOp struct {
 	ID        string
 	Key       string // operation_key

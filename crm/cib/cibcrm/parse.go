@@ -77,21 +77,16 @@ func Keywords() []string {
 	return out
 }
 
-// Parse reads statements. Comment lines stick to the statement right after them. It returns all errors that it
+// Parse reads statements. Comment lines belong to the next statement. It returns all errors that it
 // finds, one for each bad statement.
 func Parse(text string) (list []*Statement, errs []error) {
 	if len(text) > maxText {
 		return nil, []error{&Error{Text: fmt.Sprintf("the text has %d bytes, at most %d are read", len(text), maxText)}}
 	}
 	var comments []string
-	last := 0 // line of the newest comment
 	for _, l := range splitLines(text) {
-		if l.number > last+1 {
-			comments = nil // an empty line is between
-		}
 		if strings.HasPrefix(l.text, "#") {
 			comments = append(comments, strings.TrimPrefix(l.text, "#"))
-			last = l.number
 			continue
 		}
 		st, err := parseLine(l)
@@ -111,6 +106,15 @@ func Parse(text string) (list []*Statement, errs []error) {
 func ParseWords(args []string) (*Statement, error) {
 	words := make([]word, 0, len(args))
 	for i, a := range args {
+		// Ansible splits a command without a shell, and leaves the end of a continued line in front of the next word.
+		if rest := strings.TrimLeft(a, "\n"); rest != a {
+			if a = rest; a == "" {
+				continue
+			}
+		}
+		if strings.HasPrefix(a, `\#`) { // as in \#uname, escaped for crmsh, which splits its arguments once more
+			a = a[1:]
+		}
 		if quotedSet(args[0], i, a) {
 			for _, w := range strings.Fields(a) {
 				words = append(words, word{text: w})

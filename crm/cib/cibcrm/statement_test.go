@@ -347,15 +347,15 @@ func TestPrint_Obscure(t *testing.T) {
 
 func TestComments(t *testing.T) {
 	t.Parallel()
-	list, errs := Parse("# one\n#two\nprimitive a Dummy\n# not attached\n\nprimitive b Dummy\n")
+	list, errs := Parse("# one\n#two\nprimitive a Dummy\n# heading\n\nprimitive b Dummy\n")
 	if len(errs) > 0 || len(list) != 2 {
 		t.Fatal(list, errs)
 	}
 	if got := list[0].Comments; !slices.Equal(got, []string{" one", "two"}) {
 		t.Errorf("comments = %q", got)
 	}
-	if got := list[1].Comments; len(got) != 0 {
-		t.Errorf("comments = %q, want none", got)
+	if got := list[1].Comments; !slices.Equal(got, []string{" heading"}) {
+		t.Errorf("comments = %q, want the one above the empty line", got)
 	}
 }
 

@@ -174,7 +174,7 @@ func (d *decoder) history() {
 
 func (d *decoder) historyOp() {
 	d.ops = append(d.ops, cib.HistoryOp{
-		CallID: -1, RC: cib.NoRC, Status: cib.NoStatus,
+		CallID: -1, Status: cib.NoStatus, // without rc-code it is 0, as for Pacemaker
 		LastRCChange: -1, LastRun: -1, ExecTime: -1, QueueTime: -1,
 	})
 	o := &d.ops[len(d.ops)-1]

@@ -142,7 +142,8 @@ func crmStandby(io IO, args []string) int {
 var errNoValue = fmt.Errorf("%w", errNotSet)
 
 func (o *attributeOptions) run(rest []string) error {
-	if err := o.noArguments(rest); err != nil {
+	// SAPHanaController passes two empty arguments in place of -N NODE when it sets its own promotion score.
+	if err := o.noArguments(slices.DeleteFunc(rest, func(arg string) bool { return arg == "" })); err != nil {
 		return err
 	}
 	if o.list != "" {

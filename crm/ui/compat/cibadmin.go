@@ -1,10 +1,8 @@
 package compat
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strings"
@@ -19,14 +17,17 @@ import (
 
 // cibadminOptions are the options of cibadmin.
 type cibadminOptions struct {
-	what, scope, path, text, file      string
-	schema, user, access               string
-	pipe, force, create, shallow, show bool
-	given                              bool // XML was given
+	out                                 output
+	what, scope, path, text, file       string
+	schema, user, access                string
+	pipe, force, create, shallow, paths bool
+	given                               bool // XML was given
 }
 
 func (o *cibadminOptions) table() []option {
 	do := func(name string) func(string) error { return func(string) error { o.what = name; return nil } }
+	// Of --scope and --xpath the last one counts.
+	scope := func(s string) error { o.scope, o.path = s, ""; return nil }
 	return []option{
 		{short: 'Q', long: "query", help: "show the document, or a part of it", set: do("query")},
 		{short: 'C', long: "create", help: "add an object; it must not be there", set: do("create")},
@@ -45,10 +46,10 @@ func (o *cibadminOptions) table() []option {
 		{short: 'S', long: "show-access", optional: true, arg: "STYLE", set: o.setAccess,
 			help: "with --query and --user: mark what the user may read and write, by " + strings.Join(accessStyles, ", ")},
 		{short: 'U', long: "user", value: true, arg: "USER", help: "apply the ACLs of this user to a file or a shadow", set: text(&o.user)},
-		{short: 'o', long: "scope", value: true, arg: "SECTION", help: "only this section: " + strings.Join(cibSections, ", "), set: text(&o.scope)},
-		{long: "obj_type", value: true, arg: "SECTION", help: "the same as --scope", set: text(&o.scope)},
+		{short: 'o', long: "scope", value: true, arg: "SECTION", help: "only this section: " + strings.Join(cibSections, ", "), set: scope},
+		{long: "obj_type", value: true, arg: "SECTION", help: "the same as --scope", set: scope},
 		{short: 'A', long: "xpath", value: true, arg: "XPATH", help: "what this XPath finds, such as //nvpair[@name='x']", set: text(&o.path)},
-		{short: 'e', long: "node-path", help: "with --xpath: show where it was found", set: flag(&o.show)},
+		{short: 'e', long: "node-path", help: "with --xpath: show where it was found", set: flag(&o.paths)},
 		{short: 'n', long: "no-children", help: "with --query: without what is in it", set: flag(&o.shallow)},
 		{short: 'X', long: "xml-text", value: true, arg: "XML", help: "the XML", set: func(s string) error { o.text, o.given = s, true; return nil }},
 		{short: 'x', long: "xml-file", value: true, arg: "FILE", help: "file with the XML", set: func(s string) error { o.file, o.given = s, true; return nil }},
@@ -89,32 +90,37 @@ func needsForce(code int) error {
 func cibAdmin(stdio IO, args []string) int {
 	f := &frame{"cibadmin", "show and change the configuration as XML", stdio}
 	var o cibadminOptions
-	rest, code, done := f.parse(args, o.table())
+	return o.out.serve(f, args, o.table(), o.call)
+}
+
+// call checks the options and carries the command out.
+func (o *cibadminOptions) call(rest []string) error {
+	if err := o.out.noArguments(rest); err != nil {
+		return err
+	}
 	switch {
-	case done:
-		return code
-	case len(rest) > 0:
-		return f.fail(exitUsage, "unexpected argument %q; see cibadmin --help", rest[0])
 	case o.what == "":
-		return f.fail(exitUsage, "say what to do: --query, --create, --modify, --replace, --delete; see cibadmin --help")
+		return coded(exitUsage, "say what to do: --query, --create, --modify, --replace, --delete; see cibadmin --help")
 	case o.scope != "" && !slices.Contains(cibSections, o.scope):
-		return f.fail(exitUsage, "section %q is none of %s", o.scope, strings.Join(cibSections, ", "))
+		return coded(exitUsage, "section %q is none of %s", o.scope, strings.Join(cibSections, ", "))
 	case !o.force && (o.what == "erase" || o.what == "delete-all"):
-		return f.failed(needsForce(exitUnsafe))
+		return needsForce(exitUnsafe)
 	case o.access != "" && (o.what != "query" || o.user == "" && restrictedUser() == ""):
-		return f.fail(exitUsage, "--show-access needs --query and --user USER")
+		return coded(exitUsage, "--show-access needs --query and --user USER")
 	case o.what == "empty":
-		fmt.Fprint(stdio.Out, emptyCIB(o.schema, 1))
-		return exitOK
+		return o.show(emptyCIB(o.schema, 1).String())
 	}
 	if o.user != "" {
 		defer withVariable(userVariable, o.user)()
 	}
-	if err := o.run(f); err != nil {
-		return f.failed(callFailed(err))
+	if err := o.run(o.out.f); err != nil {
+		return callFailed(err)
 	}
-	return exitOK
+	return nil
 }
+
+// show writes the answer.
+func (o *cibadminOptions) show(text string) error { return o.out.document("output", text) }
 
 // callFailed words an error of the CIB as scripts know it from cibadmin.
 func callFailed(err error) error {
@@ -150,6 +156,10 @@ func (o *cibadminOptions) run(f *frame) error {
 		}
 	}
 	if versioned := o.what == "md5-sum-versioned"; versioned || o.what == "md5-sum" {
+		if o.out.xml != nil {
+			o.out.xml.Empty(o.what, "digest", digest(given, versioned))
+			return nil
+		}
 		label := "Digest"
 		if versioned {
 			label = fmt.Sprintf("Versioned (%s) digest", status.PacemakerFeatureSet)
@@ -169,9 +179,9 @@ func (o *cibadminOptions) run(f *frame) error {
 	var exists *existsError
 	switch {
 	case errors.As(err, &exists):
-		fmt.Fprint(f.io.Out, failedCreation(exists.object, "File exists"))
+		_ = o.show(failedCreation(exists.object, "File exists").String()) // the refusal is the error to report
 	case o.what == "create" && exitCode(err) == exitNoPermission && hasNoRole():
-		fmt.Fprint(f.io.Out, failedCreation(given, "Permission denied"))
+		_ = o.show(failedCreation(given, "Permission denied").String()) // the same
 	}
 	return err
 }
@@ -227,8 +237,7 @@ func (o *cibadminOptions) query(f *frame, path *xmltree.XPath) error {
 	}
 	if (live || len(data) > xmltree.MaxSize) && path == nil && o.scope == "" && !o.shallow {
 		// DRBD's fence handler looks for the quorum before the first ">".
-		_, err := f.io.Out.Write(bytes.TrimPrefix(data, []byte(xmlDeclaration)))
-		return err
+		return o.show(strings.TrimPrefix(string(data), xmlDeclaration))
 	}
 	root, err := parseTree(data)
 	if err != nil {
@@ -248,7 +257,7 @@ func (o *cibadminOptions) query(f *frame, path *xmltree.XPath) error {
 	}
 	var b strings.Builder
 	switch {
-	case o.show && path != nil:
+	case o.paths && path != nil:
 		for _, e := range found {
 			b.WriteString(e.Path() + "\n")
 		}
@@ -261,8 +270,7 @@ func (o *cibadminOptions) query(f *frame, path *xmltree.XPath) error {
 		}
 		b.WriteString("</xpath-query>\n")
 	}
-	_, err = io.WriteString(f.io.Out, b.String())
-	return err
+	return o.show(b.String())
 }
 
 // queryAccess shows the document, as the caller may read it, with the access of another user.
@@ -271,13 +279,12 @@ func (o *cibadminOptions) queryAccess(f *frame) error {
 	if err != nil {
 		return err
 	}
-	if file, ok := f.io.Out.(*os.File); ok && o.access == "auto" && term.IsTerminal(int(file.Fd())) {
+	if file, ok := f.io.Out.(*os.File); ok && o.out.xml == nil && o.access == "auto" && term.IsTerminal(int(file.Fd())) {
 		o.access = "color"
 	}
 	marked, err := showAccess(data, o.access, o.scope)
 	if err != nil {
 		return err
 	}
-	_, err = io.WriteString(f.io.Out, marked)
-	return err
+	return o.show(marked)
 }

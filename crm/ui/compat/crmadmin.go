@@ -24,7 +24,7 @@ func crmadmin(stdio IO, args []string) int {
 		option{short: 'S', long: "status", value: true, arg: "NODE", help: "state of a node", set: ask("status")},
 		option{short: 'P', long: "pacemakerd", help: "state of the daemon of this node", set: ask("daemon")},
 		option{short: 'B', long: "bash-export", help: "with -N: as shell commands", set: flag(&export)},
-		option{short: 'q', long: "quiet", help: "names only", set: flag(&quiet)},
+		option{short: 'q', long: "quiet", help: "only the name or the state", set: flag(&quiet)},
 		option{short: 't', long: "timeout", value: true, arg: "TIME", help: "accepted", set: func(string) error { return nil }},
 		option{short: 'i', long: "ipc-name", value: true, arg: "NAME", help: "accepted", set: func(string) error { return nil }}))
 	switch {
@@ -66,10 +66,14 @@ func runAdmin(o *output, what, argument string, export, quiet bool) error {
 			o.printf("Designated Controller is: %s\n", l.Leader)
 		}
 	case "daemon":
-		if o.xml != nil {
+		switch {
+		case o.xml != nil:
 			o.xml.Empty("pacemakerd", "sys_from", "quorated", "state", "running", "last_updated", localTime(time.Now().Unix()))
+		case quiet:
+			o.printf("running\n")
+		default:
+			o.printf("Status of quorated: 'Quorate is running' (last updated %s)\n", localTime(time.Now().Unix()))
 		}
-		o.printf("Status of quorated: 'Quorate is running' (last updated %s)\n", localTime(time.Now().Unix()))
 	default:
 		n, err := findNode(c.doc, argument)
 		if err != nil {
@@ -85,10 +89,14 @@ func runAdmin(o *output, what, argument string, export, quiet bool) error {
 		case n.Name == l.Leader:
 			state = "S_IDLE"
 		}
-		if o.xml != nil {
+		switch {
+		case o.xml != nil:
 			o.xml.Empty("crmd", "node_name", n.Name, "state", state, "result", "ok")
+		case quiet:
+			o.printf("%s\n", state)
+		default:
+			o.printf("Controller on %s in state %s: ok\n", n.Name, state)
 		}
-		o.printf("Controller on %s in state %s: ok\n", n.Name, state)
 	}
 	return nil
 }

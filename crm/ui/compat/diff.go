@@ -1,10 +1,9 @@
 package compat
 
 import (
-	"fmt"
-	"io"
 	"strings"
 
+	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/transition"
@@ -12,6 +11,7 @@ import (
 
 // diffOptions are the options of crm_diff.
 type diffOptions struct {
+	output
 	original, changed, patch diffSource
 	cib, noVersion           bool
 }
@@ -27,7 +27,7 @@ func (s *diffSource) read(f *frame) (*xmltree.Element, error) {
 	var err error
 	switch {
 	case s.file == "-":
-		data, err = io.ReadAll(io.LimitReader(f.io.In, xmltree.MaxSize+1))
+		data, err = bounded.ReadAll(f.io.In, xmltree.MaxSize)
 	case s.file != "":
 		data, err = readDocument(s.file)
 	}
@@ -58,7 +58,7 @@ func crmDiff(stdio IO, args []string) int {
 	literal := func(s *diffSource) func(string) error {
 		return func(v string) error { s.text, s.given = v, true; return nil }
 	}
-	rest, code, done := f.parse(args, []option{
+	return o.serve(f, args, []option{
 		{short: 'o', long: "original", value: true, arg: "FILE", help: "the older document", set: file(&o.original)},
 		{short: 'O', long: "original-string", value: true, arg: "XML", help: "the older document itself", set: literal(&o.original)},
 		{short: 'n', long: "new", value: true, arg: "FILE", help: "compare it with this one", set: file(&o.changed)},
@@ -67,56 +67,48 @@ func crmDiff(stdio IO, args []string) int {
 		{short: 'c', long: "cib", help: "the documents are CIBs: the patch has a digest of the result", set: flag(&o.cib)},
 		{short: 's', long: "stdin", help: "not served: standard input is the file -", set: refused("name standard input as the file -, such as --new=-")},
 		{short: 'u', long: "no-version", help: "leave versions out", set: flag(&o.noVersion)},
-	})
-	switch {
-	case done:
-		return code
-	case len(rest) > 0:
-		return f.fail(exitUsage, "unexpected argument %q; see crm_diff --help", rest[0])
-	case !o.original.given || o.changed.given == o.patch.given:
-		return f.fail(exitUsage, "give --original, and one of --new and --patch; see crm_diff --help")
-	}
-	different, err := o.run(f)
-	if err != nil {
-		return f.failed(err)
-	}
-	if different {
-		return exitError // as diff does
-	}
-	return exitOK
+	}, o.run)
 }
 
-func (o *diffOptions) run(f *frame) (different bool, err error) {
+func (o *diffOptions) run(rest []string) error {
+	if err := o.noArguments(rest); err != nil {
+		return err
+	}
+	if !o.original.given || o.changed.given == o.patch.given {
+		return coded(exitUsage, "give --original, and one of --new and --patch; see crm_diff --help")
+	}
+	f := o.f
 	before, err := o.original.read(f)
 	if err != nil {
-		return false, err
+		return err
 	}
 	if o.patch.given {
 		diff, err := o.patch.read(f)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if err := applyPatch(before, diff, nil); err != nil {
-			return false, err
+			return err
 		}
-		_, err = fmt.Fprint(f.io.Out, before.String())
-		return false, err
+		return o.document("updated", before.String())
 	}
 	after, err := o.changed.read(f)
 	if err != nil {
-		return false, err
+		return err
 	}
 	diff := differences(before, after, !o.noVersion)
 	if diff == nil {
-		return false, nil
+		return nil
 	}
 	if o.cib {
 		diff.Set("digest", digest(after, true))
 	} else {
 		diff = (&patchset{versions: !o.noVersion, order: true}).between(before, after)
 	}
-	_, err = fmt.Fprint(f.io.Out, diff.String())
-	return true, err
+	if err := o.document("patchset", diff.String()); err != nil {
+		return err
+	}
+	return coded(exitError, "") // as diff does
 }
 
 // digest is the checksum by which Pacemaker's tools compare documents. Versioned ones are made of the bare text, without

@@ -137,6 +137,16 @@ func (o *output) cdata(name, content string) {
 	o.xml.Raw(fmt.Sprintf("%s<%s><![CDATA[%s]]></%s>\n", strings.Repeat("  ", o.xml.Depth()), name, content, name))
 }
 
+// document writes a document as it is, or in XML as the text of an element.
+func (o *output) document(element, text string) error {
+	if o.xml != nil {
+		o.cdata(element, text)
+		return nil
+	}
+	_, err := io.WriteString(o.f.io.Out, text)
+	return err
+}
+
 // tree writes an element of a document into the XML output.
 func (o *output) tree(e *xmltree.Element) {
 	var b strings.Builder

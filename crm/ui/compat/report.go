@@ -22,9 +22,9 @@ func crmReport(stdio IO, args []string) int {
 
 // reportWords are the words of crm for the arguments of crm_report.
 func reportWords(f *frame, args []string) (words []string, code int, done bool) {
-	var from, to, dest, masked, test string
+	var from, to, dest, test string
 	var folder, ver, sos bool
-	var logs []string
+	var logs, masked []string
 	ignore := func(string) error { return nil }
 	rest, code, done := f.parse(args, []option{
 		{short: 'f', long: "from", value: true, arg: "TIME", help: "when the trouble had not begun yet: \"2026-1-31 13:05:00\", 2026-01-31, 13:05 or 2h", set: text(&from)},
@@ -34,7 +34,7 @@ func reportWords(f *frame, args []string) (words []string, code int, done bool) 
 		{short: 'd', long: "as-directory", help: "leave a folder instead of an archive", set: flag(&folder)},
 		{long: "dest", value: true, arg: "DEST", help: "name of the archive or folder, as the argument DEST", set: text(&dest)},
 		{short: 'l', long: "logfile", value: true, arg: "FILE", help: "not collected: send the file with the report", set: list(&logs)},
-		{short: 'p', value: true, arg: "PATTERN", help: "not served: parameters with secret names are masked always", set: text(&masked)},
+		{short: 'p', value: true, arg: "PATTERN", help: "also mask the values whose names match this regular expression", set: list(&masked)},
 		{short: 'T', long: "cts", value: true, arg: "TEST", help: "not served", set: text(&test)},
 		{long: "sos-mode", help: "for sosreport: without a time it is the last three days", set: flag(&sos)},
 		{short: 'v', help: "show the version", set: flag(&ver)},
@@ -54,8 +54,6 @@ func reportWords(f *frame, args []string) (words []string, code int, done bool) 
 		return nil, code, true
 	case ver:
 		return nil, f.showVersion(), true
-	case masked != "":
-		return nil, f.fail(exitUnimplemented, "-p is not served: look through the files before you share them"), true
 	case test != "":
 		return nil, f.fail(exitUnimplemented, "there are no tests of CTS here"), true
 	case dest == "" && len(rest) > 0:
@@ -75,6 +73,9 @@ func reportWords(f *frame, args []string) (words []string, code int, done bool) 
 	words = []string{"report", "-f", from}
 	if to != "" {
 		words = append(words, "-t", to)
+	}
+	for _, pattern := range masked {
+		words = append(words, "-p", pattern)
 	}
 	if folder {
 		words = append(words, "-d")

@@ -14,6 +14,7 @@ func TestReportWords(t *testing.T) {
 		"-f|2011-12-14|-t|2011-12-15|-n|a b|-n|c|several-days": "report|-f|2011-12-14|-t|2011-12-15|several-days",
 		"--sos-mode|-S|-d|--dest|/tmp/s|--from=2026-1-2 3:4:5": "report|-f|2026-1-2 3:4:5|-d|/tmp/s",
 		"--sos-mode|-S|-d|--dest=/tmp/s":                       "report|-f|72h|-d|/tmp/s",
+		"-f|2h|-p|passw.*|-p|tok.*":                            "report|-f|2h|-p|passw.*|-p|tok.*",
 		"-f|2h|-l|/var/log/messages":                           "report|-f|2h",
 	} {
 		var errs bytes.Buffer
@@ -24,7 +25,7 @@ func TestReportWords(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		"": "say since when", "-f|2h|a|b": `unexpected argument "b"`, "-f|2h|-p|tok.*": "not served", "-f|2h|--dest|-x": "no name", "-f": "needs a value",
+		"": "say since when", "-f|2h|a|b": `unexpected argument "b"`, "-f|2h|--dest|-x": "no name", "-f": "needs a value",
 	} {
 		var errs bytes.Buffer
 		f := &frame{name: "crm_report", io: IO{Out: &errs, Err: &errs}}

@@ -1,10 +1,13 @@
 package compat
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy/model"
@@ -87,7 +90,7 @@ func (o *resourceOptions) operations(c *cluster, v *model.Cluster, r *model.Reso
 				continue
 			}
 			ops := slices.Clone(h.Operations)
-			slices.SortStableFunc(ops, func(a, b cib.HistoryOp) int { return int(a.CallID - b.CallID) })
+			slices.SortStableFunc(ops, func(a, b cib.HistoryOp) int { return cmp.Compare(callOrder(&a), callOrder(&b)) })
 			if o.what == "operations" {
 				ops = sinceStart(ops)
 			}
@@ -96,6 +99,14 @@ func (o *resourceOptions) operations(c *cluster, v *model.Cluster, r *model.Reso
 			}
 		}
 	}
+}
+
+// callOrder sorts a history. An operation that is under way has no number yet, and is the newest.
+func callOrder(e *cib.HistoryOp) int64 {
+	if e.CallID < 0 && e.Status == int(agents.StatusPending) {
+		return math.MaxInt64
+	}
+	return e.CallID
 }
 
 // sinceStart returns of the operations of a resource those from its last start on, or none if it has stopped since.
@@ -115,8 +126,8 @@ func sinceStart(ops []cib.HistoryOp) []cib.HistoryOp {
 	if start < 0 {
 		start = active
 	}
-	if start < stop {
-		return nil
+	if start < stop { // what is under way is listed all the same
+		return slices.DeleteFunc(ops, func(e cib.HistoryOp) bool { return e.Status != int(agents.StatusPending) })
 	}
 	return ops[max(start, 0):]
 }

@@ -171,7 +171,7 @@ func statusDoubts(doc *cib.Document, d *policy.Decision) []string {
 		}
 	}
 	for _, c := range d.Summary() {
-		if c.Verb == "Fence" && c.Container == "" {
+		if c.Verb == "Fence" && c.Container == "" && c.FenceOp != "on" { // unfencing is part of every start
 			out = append(out, fmt.Sprintf("node %s would be fenced (%s): %s", c.Node, c.FenceOp, c.Reason))
 		}
 	}

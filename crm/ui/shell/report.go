@@ -31,6 +31,7 @@ func (s *Shell) cmdReport(c *call) error {
 	saved := s.window
 	defer func() { s.window = saved }()
 	name, loose := "", false
+	var mask reportMask
 	for i := 0; i < len(c.args); i++ {
 		a := c.args[i]
 		switch {
@@ -46,6 +47,13 @@ func (s *Shell) cmdReport(c *call) error {
 				s.window.from = t
 			} else {
 				s.window.to = t
+			}
+		case a == "-p":
+			if i++; i >= len(c.args) {
+				return c.usage("-p needs a pattern")
+			}
+			if err := mask.add(c.args[i]); err != nil {
+				return c.usage("-p: %v", err)
 			}
 		case a == "-d":
 			loose = true
@@ -65,7 +73,7 @@ func (s *Shell) cmdReport(c *call) error {
 	if !loose {
 		name += ".tar.gz"
 	}
-	files, err := s.reportFiles(c)
+	files, err := s.reportFiles(c, &mask)
 	if err != nil {
 		return err
 	}
@@ -97,19 +105,20 @@ type reportFile struct {
 	data []byte
 }
 
-func (s *Shell) reportFiles(c *call) ([]reportFile, error) {
+func (s *Shell) reportFiles(c *call, mask *reportMask) ([]reportFile, error) {
 	snap, err := s.load(c.ctx)
 	if err != nil {
 		return nil, err
 	}
 	node := s.connect().Name(c.ctx)
-	doc := cib.WithoutSecrets(snap.Doc, verify.Suspected(s.metadataOf(c.ctx)))
+	doc := cib.WithoutSecrets(mask.document(snap.Doc), verify.Suspected(s.metadataOf(c.ctx)))
 	files := []reportFile{
 		{"README", fmt.Appendf(nil, reportReadme, node, time.Now().Format(time.RFC3339))},
 		{"version", []byte("Quorate " + version.Version + "\n")},
 		{"cib.xml", cibxml.Write(doc, cibxml.Options{})},
 		{"configuration.crm", []byte(cibcrm.Print(&doc.Config, cibcrm.PrintOptions{Obscure: obscured}))},
 	}
+	ofDocument := len(files)
 	if cl, err := s.live(); err == nil {
 		if l, err := cl.Local(c.ctx); err == nil {
 			if data, err := json.MarshalIndent(l, "", "  "); err == nil {
@@ -134,6 +143,9 @@ func (s *Shell) reportFiles(c *call) ([]reportFile, error) {
 		files = append(files, reportFile{"log", log})
 	} else {
 		files = append(files, reportFile{"log", []byte("no log: " + err.Error() + "\n")})
+	}
+	for i := ofDocument; i < len(files); i++ {
+		files[i].data = mask.text(files[i].data)
 	}
 	return files, nil
 }

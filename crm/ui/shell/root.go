@@ -47,7 +47,7 @@ func root() *level {
 			help: "show what the cluster would do, and what would become of it; without an option, all of it (--simulate)", run: (*Shell).cmdPredict},
 		drillRow(),
 		{name: "tutorial", example: "crm tutorial", help: "a guided tour with a simulated cluster: services, groups, standby, and a machine that is lost", run: (*Shell).cmdTutorial},
-		{name: "report", args: "[-f FROM] [-t TO] [-d] [NAME]", example: "crm report -f 2h /tmp/incident", help: "pack configuration, status, history and this node's log into NAME.tar.gz; -d: into a folder", run: (*Shell).cmdReport},
+		{name: "report", args: "[-f FROM] [-t TO] [-d] [-p PATTERN] [NAME]", example: "crm report -f 2h /tmp/incident", help: "pack configuration, status, history and this node's log into NAME.tar.gz; -d: into a folder; -p: also mask the values whose names match a regular expression", run: (*Shell).cmdReport},
 		{name: "version", json: true, args: "[--verify] [--key FILE]", example: "crm version --verify", help: "print the version; with --verify, compare the installed files with the list that was installed with them",
 			run: (*Shell).cmdVersion},
 		{name: "web", args: "[--listen ADDRESS:PORT] [--cert FILE --key FILE] [--metrics]", example: "crm web", help: "serve a page of the whole cluster, with your rights, and print the link to it", run: (*Shell).cmdWeb},

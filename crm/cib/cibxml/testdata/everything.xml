@@ -239,7 +239,7 @@
         <lrm_resources>
           <lrm_resource id="db" class="ocf" provider="pacemaker" type="Dummy" container="vm" shutdown-lock="5" other="1">
             <lrm_rsc_op id="db_last_0" operation_key="db_start_0" operation="start" crm-debug-origin="y" crm_feature_set="3.19.0" transition-key="1:2:0:u" transition-magic="0:0;1:2:0:u" exit-reason="none" on_node="alpha" call-id="-7" rc-code="0" op-status="-1" interval="0" last-rc-change="1" last-run="2" exec-time="3" queue-time="4" migrate_source="beta" migrate_target="alpha" op-digest="d1" op-force-restart=" state " op-restart-digest="d2" op-secure-params=" password " op-secure-digest="d3" other="2"/>
-            <lrm_rsc_op id="db_monitor_1" operation="monitor" interval="10000"/>
+            <lrm_rsc_op id="db_monitor_1" operation="monitor" rc-code="0" interval="10000"/>
           </lrm_resource>
         </lrm_resources>
       </lrm>
