@@ -214,6 +214,11 @@ func (r *Runner) checkRunnable(ctx context.Context, req agents.Request) error {
 			return err
 		}
 	}
+	if c, ok := class.(interface{ Installed(agents.Ref) error }); ok {
+		if err := c.Installed(req.Agent); err != nil {
+			return err
+		}
+	}
 	_, _, err := r.cfg.Secrets.Resolve(ctx, req.Params, req.Sealed)
 	return err
 }

@@ -376,6 +376,8 @@ type Local struct {
 	Quorate   bool      `json:"quorate"`
 	// QuorumSince is when Quorate became what it is; zero = not known.
 	QuorumSince time.Time `json:"quorum_since,omitzero"`
+	// Starting says that the node has started or joined seconds ago, and has not had quorum yet.
+	Starting bool `json:"starting,omitempty"`
 	// Waits says what the node waits for without quorum, and what can be done.
 	Waits       string   `json:"waits,omitempty"`
 	Applied     uint64   `json:"applied,omitempty"`

@@ -41,6 +41,8 @@ type alerts struct {
 	going    map[string]alertRun
 	trouble  map[string]alertTrouble // by alert
 	dropped  int
+	// droppedAt is when the last call was dropped.
+	droppedAt time.Time
 }
 
 // alertLane is whom calls are for. Each gets its calls one after the other, in the order of their numbers, and one that hangs keeps no other waiting.
@@ -77,7 +79,7 @@ func (a *alerts) tell(c *cib.Configuration, events []alert.Event) {
 		for _, call := range alert.Calls(c, e, a.sequence, version.Version) {
 			lane := laneOf(call)
 			if len(a.lanes[lane]) > maxAlertQueue {
-				a.dropped++
+				a.dropped, a.droppedAt = a.dropped+1, time.Now()
 				continue
 			}
 			if a.lanes[lane] = append(a.lanes[lane], a.run(call, nil)); len(a.lanes[lane]) == 1 {
@@ -224,6 +226,9 @@ func (a *alerts) warnings(now time.Time, configured []cib.Alert) (out []string) 
 		out = append(out, fmt.Sprintf("the agent of alert %s has failed %d times on %s, last at %s: %s", name, t.times, a.name, t.at.Format(time.TimeOnly), t.text))
 	}
 	slices.Sort(out)
+	if a.waiting() == 0 && now.Sub(a.droppedAt) > alertMemory {
+		a.dropped = 0
+	}
 	if a.dropped > 0 {
 		out = append(out, fmt.Sprintf("%d calls of alert agents were dropped on %s: %d of them hang, and %d wait", a.dropped, a.name, len(a.going), a.waiting()))
 	}

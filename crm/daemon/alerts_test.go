@@ -95,6 +95,9 @@ func TestAlerts_Bounds(t *testing.T) {
 	if a.flush(); len(started) != 4 {
 		t.Errorf("started %v, want also the one that waited at the end", started)
 	}
+	if w := a.warnings(time.Now().Add(2*alertMemory), c.Alerts); len(w) > 0 {
+		t.Errorf("warnings long after the last call was dropped: %q", w)
+	}
 	if a.finished(agents.Result{ID: "web-start"}) {
 		t.Error("the result of another run was taken")
 	}

@@ -88,7 +88,7 @@ func (a *anomalies) happened(s *command.State, list []api.Event) {
 func ruleOf(s *command.State, e *api.Event) (r anomaly.Rule, subject string) {
 	switch e.Kind {
 	case api.EventFencing:
-		if e.Task != "on" {
+		if e.Task != "on" && e.State != "failed" { // a failure is tried again and again, and has a notice of its own
 			return anomaly.FencingBurst, "the cluster"
 		}
 	case api.EventNode:

@@ -43,3 +43,12 @@ func TestAnomalies_RefusedMetadataDoNotCount(t *testing.T) {
 		}
 	}
 }
+
+func TestAnomalies_FailedFencingsDoNotCount(t *testing.T) {
+	t.Parallel()
+	for state, counts := range map[string]bool{"ok": true, "late": true, "failed": false} {
+		if _, subject := ruleOf(nil, &api.Event{Kind: api.EventFencing, Task: "reboot", State: state}); counts != (subject != "") {
+			t.Errorf("a fencing that is %s counts for %q", state, subject)
+		}
+	}
+}

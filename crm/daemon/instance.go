@@ -267,6 +267,8 @@ func (d *instance) Run(ctx context.Context) error {
 	group.Go(func() { d.tellFiles(ctx) })
 	group.Go(func() { d.testFencing(ctx) })
 	group.Go(func() { d.ables.Run(ctx) })
+	group.Go(func() { d.watchMissing(ctx) })
+	group.Go(func() { d.watchClock(ctx) })
 	group.Go(func() { d.watchSecrets(ctx) })
 	group.Go(func() { d.watchLoad(ctx) })
 	group.Go(func() { d.deferred.Run(ctx) })
@@ -625,6 +627,9 @@ func (d *instance) recover(ctx context.Context, r api.RecoverRequest, actor stri
 	return reply, err
 }
 
+// startingTime is how long a node that has just started may look for the others before that is a fault.
+const startingTime = 3 * time.Second
+
 // local tells what this node sees.
 func (d *instance) local() api.Local {
 	out := api.Local{Version: version.Version, Node: d.name, ClusterID: string(d.id.Cluster), Started: d.started.UTC()}
@@ -643,6 +648,7 @@ func (d *instance) local() api.Local {
 		out.Quorate, out.Waits, out.Committed = n.Quorate(), n.Waits(), n.Committed()
 		if out.Quorate == d.loop.quorate {
 			out.QuorumSince = d.loop.quorumSince
+			out.Starting = !d.loop.hadQuorum && time.Since(out.QuorumSince) < startingTime
 		}
 		out.Alone, out.PendingRuns = n.Alone(), n.Busy()
 		out.Troubles, out.Fencings = n.Warnings(), n.OwnFencings()

@@ -91,6 +91,7 @@ type loop struct {
 	waiting     map[replica.RequestID]chan node.Reply // owned by the loop's goroutine, as what follows
 	left        bool
 	quorate     bool        // what the node said last of a leader with quorum
+	hadQuorum   bool        // at any time
 	quorumSince time.Time   // and since when it says so
 	hasQuorum   atomic.Bool // quorate, for others
 
@@ -247,7 +248,7 @@ func (l *loop) saver(ctx context.Context, saves <-chan replica.Save) {
 // output carries out what the node wants done.
 func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- replica.Save) error {
 	if q := l.n.Quorate(); q != l.quorate || l.quorumSince.IsZero() {
-		l.quorate, l.quorumSince = q, time.Now().UTC()
+		l.quorate, l.quorumSince, l.hadQuorum = q, time.Now().UTC(), l.hadQuorum || q
 		l.hasQuorum.Store(q)
 	}
 	for l.n.HasReady() {

@@ -784,7 +784,7 @@ func (n *network) describe(out *api.Local) {
 			if ahead, known := clocks[m.Node]; known && out.Peers[i].Connected {
 				out.Peers[i].ClockAhead = &ahead
 			}
-			out.Warnings = append(out.Warnings, n.alarms[m.Node]...)
+			out.Warnings = append(out.Warnings, n.certificateAlarms(m.Node, out.Peers[i].ClockAhead)...)
 			for j := range out.Peers[i].Links {
 				at := slices.IndexFunc(m.Links, func(l cib.NodeLink) bool { return l.Link == out.Peers[i].Links[j].Link })
 				if at >= 0 {

@@ -11,6 +11,7 @@
 package policy
 
 import (
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -78,8 +79,19 @@ func shown(in Input, statusOnly bool) (*model.Cluster, error) {
 		default:
 			n.Pending = n.Online
 		}
+		if conn := n.Connection; n.Kind == model.RemoteNode && n.Absent && conn != nil && conn.PendingTask == "start" && !conn.Failed {
+			showStopped(conn) // the start only waits for a node that is down
+		}
 	}
 	return c, nil
+}
+
+// showStopped has displays list a connection as stopped.
+func showStopped(conn *model.Resource) {
+	for _, member := range conn.Active {
+		member.Running = slices.DeleteFunc(slices.Clone(member.Running), func(r *model.Resource) bool { return r == conn })
+	}
+	conn.Role, conn.Active, conn.PendingTask, conn.PendingNode, conn.Failed = model.RoleStopped, nil, "", nil, false
 }
 
 func unpacked(in Input, statusOnly bool) (*model.Cluster, error) {

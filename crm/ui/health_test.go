@@ -40,6 +40,24 @@ func ignored(results ...string) func(c *cluster) {
 	}
 }
 
+// lacking has a node report that it cannot use an agent or a secret.
+func lacking(node, what string) func(c *cluster) {
+	return reporting(node, command.MissingAttribute, `{"`+what+`":"it is gone"}`)
+}
+
+// alarmed has a node report an anomaly that it saw some time ago.
+func alarmed(ago time.Duration) func(c *cluster) {
+	return reporting("a", command.AnomalyPrefix+"fencing-burst", time.Now().Add(-ago).UTC().Format(time.RFC3339)+" 3 fencings")
+}
+
+func reporting(node, attribute, value string) func(c *cluster) {
+	return func(c *cluster) {
+		if out, ok := c.script("node status-attr " + node + " set '" + attribute + "' '" + value + "'\n"); !ok {
+			c.t.Fatal(out)
+		}
+	}
+}
+
 var faults = []struct {
 	name   string
 	cause  func(c *cluster)
@@ -77,6 +95,17 @@ var faults = []struct {
 		api.Critical, "No monitor checks pgs (promoted)", false},
 	{"a service is unmanaged", typed("crm resource unmanage web"), api.Warning, "not recovered: web", true},
 	{"a node is in maintenance", typed("crm node maintenance a"), api.Warning, "not recovered: web", true},
+	{"a node has lost an agent", lacking("c", "ocf:test:Dummy"), api.Warning, "c cannot start db, web any more: it is gone", true},
+	{"a node has lost a secret", func(c *cluster) {
+		configured("primitive x ocf:test:Dummy params port=ref:file:/k op monitor interval=10s")(c)
+		lacking("c", "ref:file:/k")(c)
+	}, api.Warning, "c cannot start x any more", true},
+	{"a node lacks the agent of what is banned from it", func(c *cluster) {
+		typed("crm resource ban db c", "crm resource ban web c")(c)
+		lacking("c", "ocf:test:Dummy")(c)
+	}, api.Healthy, "", true},
+	{"a series of events is going on", alarmed(time.Minute), api.Warning, "status-attr a delete anomaly-fencing-burst", true},
+	{"a series of events is over", alarmed(2 * time.Hour), api.Healthy, "Alarm on a", true},
 	{"a voter is offline", func(c *cluster) { c.inject(simulate.Injection{Down: []string{"c"}}) }, api.Warning, "Quorum is lost if one more", false},
 	{"an ignored failure is over", ignored("7", "0"), api.Warning, "x runs on a", true},
 
@@ -99,6 +128,9 @@ var faults = []struct {
 				TimeoutMS: 20_000, Since: time.Now().Unix() - 60}}
 		})
 	}, api.Critical, "a has given no result within the timeout: stop web", false},
+	{"the node has just started", func(c *cluster) {
+		c.edit(func(*command.State) { c.local.Starting, c.local.Decision = true, "it broke" })
+	}, api.Recovering, "The last decision failed", false},
 	{"a runner hangs", typed("crm node status-attr b set #runner-silent true"), api.Critical, "The runner of b does not answer", false},
 	{"the policy fails", func(c *cluster) { c.edit(func(*command.State) { c.local.Decision = "it broke" }) }, api.Critical, "The last decision failed", false},
 }

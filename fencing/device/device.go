@@ -79,6 +79,12 @@ func New(cfg Config) (*Agent, error) {
 	return &Agent{cfg: cfg}, nil
 }
 
+// Installed reports why a fence agent cannot be run on this machine; nil = it can.
+func (a *Agent) Installed(ref agents.Ref) error {
+	_, err := a.find(ref)
+	return err
+}
+
 func (a *Agent) find(ref agents.Ref) (subprocess.Program, error) {
 	if ref.Class != agents.ClassFence {
 		return subprocess.Program{}, fmt.Errorf("agent %s: %w: not of class stonith", ref, subprocess.ErrRefused)

@@ -75,6 +75,7 @@ func (o *Outlook) Notices() []notice {
 	out = append(out, o.failures()...)
 	out = append(out, o.Homeless()...)
 	out = append(out, o.stalls()...)
+	out = append(out, o.missing()...)
 	out = append(out, o.restarts()...)
 	out = append(out, o.work()...)
 	out = append(out, o.settings()...)

@@ -140,13 +140,13 @@ func (o *Outlook) remoteDown(n *model.Node) notice {
 		out.Do = "Its connection is unmanaged or in maintenance, so nothing is recovered. Start quorated there before that ends."
 	case conn.PendingTask == "start" && !n.Absent:
 		out = notice{Level: levelWait, Node: n.Name, What: n.Name + " is being connected"}
-	case conn.PendingTask == "start" || failure != "":
+	case n.Absent || failure != "":
 		out.What += failure
 		if o.lost(n.Name) == nil && o.fenced(n.Name) == nil {
 			out.Do = fmt.Sprintf("See that quorated runs on %s, and that the members reach the server and port of its connection. "+
 				"The cluster connects by itself then.", n.Name)
 		}
-	case !n.Absent:
+	default:
 		out.What, out.Do = n.Name+" is down: no member holds its connection", "See what stands in the way: crm explain "+conn.ID
 	}
 	return out

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/policy/model"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // severities are those of notices, the gravest first.
@@ -83,6 +84,9 @@ func (o *Outlook) verdict(notices []notice) *api.Verdict {
 	for i := range v.Notices {
 		n := &v.Notices[i]
 		n.Severity = cmp.Or(n.Severity, severityOfLevel[n.Level])
+		if n.Severity == api.Critical && o.Local != nil && o.Local.Starting { // it has not had the time to hear the others
+			n.Severity = api.Recovering
+		}
 	}
 	for _, s := range o.downServices() {
 		v.Down = append(v.Down, s.name)
@@ -137,8 +141,16 @@ func (o *Outlook) remarks() (out []notice) {
 	if o.State == nil {
 		return out
 	}
-	for _, text := range security.Alarms(o.State) {
-		out = append(out, notice{Level: levelLook, What: AlarmPrefix + text})
+	for _, a := range security.RaisedAlarms(o.State) {
+		n := notice{Level: levelLook, What: AlarmPrefix + a.String(), Do: "When you have looked into it: crm node status-attr " + a.Node + " delete " + a.Name}
+		stamp, _, _ := strings.Cut(a.Text, " ")
+		if at, err := time.Parse(time.RFC3339, stamp); err == nil && strings.HasPrefix(a.Name, command.AnomalyPrefix) && o.Cluster.Now.Sub(at) > seriesOver {
+			n.Severity = api.Info
+		}
+		out = append(out, n)
 	}
 	return out
 }
+
+// seriesOver is how long after its last alarm a series of events counts as over. One that continues raises its alarm again before that.
+const seriesOver = time.Hour

@@ -225,17 +225,30 @@ func changed(f *Facts) []string { return Alarms(f.State) }
 
 // Alarms lists those that no administrator has removed yet.
 func Alarms(s *command.State) (wrong []string) {
+	for _, a := range RaisedAlarms(s) {
+		wrong = append(wrong, a.String())
+	}
+	return wrong
+}
+
+// Alarm is a transient attribute by which a node calls for an administrator.
+type Alarm struct{ Node, Name, Text string }
+
+func (a Alarm) String() string { return fmt.Sprintf("on %s: %s (%s)", a.Node, a.Text, a.Name) }
+
+// RaisedAlarms lists those that nobody has removed yet.
+func RaisedAlarms(s *command.State) (list []Alarm) {
 	for i := range s.Document.Status.Nodes {
 		st := &s.Document.Status.Nodes[i]
 		for _, set := range st.Attributes {
 			for _, p := range set.Pairs {
 				if command.Alarm(p.Name) && p.Value != "" {
-					wrong = append(wrong, fmt.Sprintf("on %s: %s (%s)", st.Name, p.Value, p.Name))
+					list = append(list, Alarm{st.Name, p.Name, p.Value})
 				}
 			}
 		}
 	}
-	return wrong
+	return list
 }
 
 func links(f *Facts) (wrong []string) {

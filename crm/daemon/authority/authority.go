@@ -167,6 +167,16 @@ func (a *Authority) showClock(now time.Time, p Peers) {
 	}
 }
 
+// ClockSet says that this node's clock was set forward by some time, or back. The others are notified in the next round.
+func (a *Authority) ClockSet(by time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	clear(a.shown)
+	for id := range a.offsets {
+		a.offsets[id] -= by
+	}
+}
+
 // Met says that a member has a new process, which knows nothing of this node's clock.
 func (a *Authority) Met(id membership.NodeID) {
 	a.mu.Lock()

@@ -348,6 +348,9 @@ func TestAuthority_Clock(t *testing.T) {
 	if !c.nodes[2].alarmed[1] {
 		t.Error("a clock that is an hour ahead raises no alarm")
 	}
+	if c.nodes[2].ClockSet(time.Hour); c.nodes[2].Clocks()[1] != 0 {
+		t.Errorf("offset after this clock was corrected = %v", c.nodes[2].Clocks()[1])
+	}
 }
 
 func TestAuthority_ShowsClockSeldom(t *testing.T) {
@@ -364,4 +367,6 @@ func TestAuthority_ShowsClockSeldom(t *testing.T) {
 	a.Met(3)
 	round("a new process", time.Second, 1)
 	round("the regular round", RoundTime, 2)
+	a.ClockSet(time.Hour)
+	round("the clock was set", time.Second, 2)
 }

@@ -9,8 +9,10 @@ import (
 
 	"github.com/quorate/quorate/crm/admin/drill"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node/alert"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -191,4 +193,44 @@ func TestGuestFencing_IsSeenAfterTheStop(t *testing.T) {
 			}
 		})
 	}
+}
+
+// shownOverview is what "crm status" shows of a resource.
+func (w *world) shownOverview(s *command.State, id string) *model.Resource {
+	c, err := policy.Read(policy.Input{Document: command.PolicyDocument(s.Overview(), w.leader().name), Now: w.leader().proc.wall(), Quorate: true})
+	if err != nil {
+		w.violate("script", "the status: %v", err)
+		return &model.Resource{}
+	}
+	return c.Resource(id)
+}
+
+func TestStatus_ConnectionOfANodeThatIsDown(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		m := w.machineByName("r1")
+		m.noProcess = true
+		m.leaveRemote()
+		w.noticesWithin(20*time.Second, "warning: r1 is down")
+		w.run(w.now + 5*time.Second)
+		conn := w.shownOverview(w.newestState(), "r1")
+		w.want(conn.Role == model.RoleStopped && conn.PendingTask == "" && len(conn.Active) == 0, "the connection is shown as %v, %q", conn.Role, conn.PendingTask)
+		m.noProcess = false
+		m.start()
+	})
+}
+
+// What may run on a lost node is shown there, also when its connection is deleted before the node is fenced.
+func TestStatus_DeletedConnectionOfALostNode(t *testing.T) {
+	withRemotes(t, func(w *world) {
+		w.machineByName("r1").pauseRemote(time.Hour)
+		w.noticesWithin(20*time.Second, "r1 does not answer")
+		s := *w.newestState()
+		s.Document = s.Document.Clone()
+		c := &s.Document.Config
+		c.Resources = slices.DeleteFunc(c.Resources, func(r *cib.Resource) bool { return r.ID == "r1" })
+		c.Nodes = slices.DeleteFunc(c.Nodes, func(n cib.Node) bool { return n.Name == "r1" })
+		far := w.shownOverview(&s, "far")
+		w.want(len(far.Active) == 1 && far.Active[0].Name == "r1", "far is shown as %v", far.Role)
+		w.noticesWithin(20*time.Second, "it was fenced")
+	})
 }

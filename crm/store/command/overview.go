@@ -29,9 +29,16 @@ func (s *State) Overview() *State {
 	}
 
 	quiet := s.quiet()
-	for _, c := range s.UnsettledClaims() { // the others say no more than the history
-		out.Claims = append(out.Claims, c.Claim)
-		delete(quiet, c.Resource)
+	unsettled := map[*Claim]bool{}
+	for _, c := range s.UnsettledClaims() {
+		unsettled[c.Claim] = true
+	}
+	for _, c := range s.Claims {
+		// The others say no more than the history. A remote node whose connection was deleted stays a node by its claims.
+		if r := s.Remote(c.Node); unsettled[c] || r != nil && !r.Node.Online && c.Holds() {
+			out.Claims = append(out.Claims, c)
+			delete(quiet, c.Resource)
+		}
 	}
 	brief := func(list []*cib.Resource) []*cib.Resource {
 		list = slices.Clone(list)
