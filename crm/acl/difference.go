@@ -152,7 +152,7 @@ func (d *Difference) needs(c *cib.Change) []Need {
 		}
 		return append(write, list...)
 	case cib.KindProperties:
-		if old, _ := cib.Property(d.Before, "enable-acl"); old != propertyOf(d.After, "enable-acl") {
+		if aclSwitch(d.Before) != aclSwitch(d.After) {
 			write = append(write, Need{ACLWrite, Object{name}})
 		}
 		a, b := cib.AttributeSet{}, cib.AttributeSet{}
@@ -178,8 +178,9 @@ func (d *Difference) needs(c *cib.Change) []Need {
 	return write
 }
 
-func propertyOf(doc *cib.Document, name string) string {
-	value, _ := cib.Property(doc, name)
+// aclSwitch is the property enable-acl as it is written.
+func aclSwitch(doc *cib.Document) string {
+	value, _ := cib.Property(doc, "enable-acl")
 	return value
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 )
 
@@ -26,7 +27,7 @@ type mark struct{ read, write, deny bool }
 
 // permissions returns those of all roles of id; nil where the configuration does not want them applied.
 func (p *Policy) permissions(id Identity) (out []cib.ACLPermission) {
-	if p.Document == nil || id.UID == overflowID || !cib.IsTrue(propertyOf(p.Document, "enable-acl")) {
+	if p.Document == nil || id.UID == overflowID || !cib.IsTrue(options.Fixed(p.Document, "enable-acl")) {
 		return nil
 	}
 	p.eachRole(id, func(_, _ string, own *cib.ACLRole) {

@@ -16,7 +16,10 @@ func TestAuthorize_Restart(t *testing.T) {
 		before := filled(t, "meta", pair)
 		stopped := before.Clone()
 		r, _, _ := cibcrm.Find(&stopped.Config, "web-1")
-		role := meta.StopForRestart(&stopped.Config, r, time.Minute)
+		role, err := meta.StopForRestart(stopped, time.Time{}, r, time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
 		resumed := stopped.Clone()
 		r, _, _ = cibcrm.Find(&resumed.Config, "web-1")
 		meta.Resume(&resumed.Config, r, role)

@@ -1,13 +1,13 @@
 package acl
 
 import (
-	"cmp"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/rule"
 )
 
@@ -32,17 +32,10 @@ func (s settings) attributes(list []cib.Attr) settings {
 
 // sets adds sets by their scores, and of equal scores the later one first.
 func (s settings) sets(list []cib.AttributeSet) settings {
-	list = slices.Clone(list)
-	slices.Reverse(list)
-	score := func(set *cib.AttributeSet) cib.Score {
-		n, _ := cib.ParseScore(set.Score) // none is 0, and a wrong one is refused with the change
-		return n
-	}
-	slices.SortStableFunc(list, func(a, b cib.AttributeSet) int { return cmp.Compare(score(&b), score(&a)) })
-	for i := range list {
-		for _, p := range list[i].Pairs {
+	for _, set := range options.ByPrecedence(list, "") {
+		for _, p := range set.Pairs {
 			if p.Name != "" && !p.NoValue {
-				s[p.Name] = append(s[p.Name], candidate{value: p.Value, rules: list[i].Rules, pair: p.ID})
+				s[p.Name] = append(s[p.Name], candidate{value: p.Value, rules: set.Rules, pair: p.ID})
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 )
 
@@ -29,7 +30,7 @@ func PermissionsOf(doc *cib.Document, user string, groups []string) (list Permis
 	}
 	add(doc.Config.Targets, []string{user})
 	add(doc.Config.Groups, groups)
-	return list, cib.IsTrue(propertyOf(doc, "enable-acl"))
+	return list, cib.IsTrue(options.Fixed(doc, "enable-acl"))
 }
 
 // Hide removes from a tree what the user may not read; elements around readable ones keep their id alone. It reports

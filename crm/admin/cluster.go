@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/status"
@@ -59,8 +60,23 @@ func FileView(doc *cib.Document) *View {
 
 // Input is what a decision would be made from at a time.
 func (v *View) Input(now time.Time) policy.Input {
-	return policy.Input{Document: v.Document, Now: now.UTC(), Quorate: v.Quorate}
+	return policy.Input{Document: v.Document, Now: now, Quorate: v.Quorate}
 }
 
 // Model is the view as the policy reads it now.
 func (v *View) Model() (*model.Cluster, error) { return policy.State(v.Input(time.Now())) }
+
+// Options returns the options of a place that count now. Parameters are those on the node where the resource runs.
+func (v *View) Options(p options.Place) *options.Table {
+	reader := options.At(v.Document, time.Now())
+	if p.Kind != options.Parameters {
+		return reader.Read(p)
+	}
+	var attributes map[string]string
+	if m, err := v.Model(); err == nil { // without a model no node is known
+		if nodes := ActiveNodes(m, p.ID); len(nodes) == 1 {
+			attributes = m.NodeByName(nodes[0]).Attributes
+		}
+	}
+	return reader.Parameters(p.ID, attributes).WithNames(p.Names)
+}

@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // Error is a refusal with its cause and what to do next.
@@ -117,4 +119,22 @@ func Join(errs ...error) error {
 		return nil
 	}
 	return all
+}
+
+// Overridden gives an *options.OverriddenError its code and a hint. It returns other errors as they are.
+func Overridden(err error) error {
+	e, ok := errors.AsType[*options.OverriddenError](err)
+	if !ok {
+		return err
+	}
+	refusal := &Error{Code: "overridden", Err: fmt.Errorf("nothing was changed: %w", err)}
+	if e.By.Set == nil {
+		return refusal
+	}
+	return refusal.Next("change that set with \"crm configure edit\"").NextByAPI("apply a definition in which that set is changed")
+}
+
+// SetOption is options.Set at the present time.
+func SetOption(doc *cib.Document, p options.Place, name, value string) error {
+	return Overridden(options.Set(doc, time.Now(), p, name, value))
 }

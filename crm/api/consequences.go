@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/values"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -14,7 +15,7 @@ import (
 // Events is what a stream tells of one entry: Diff, and what that means for transitions, resources and nodes, so that a client need not know
 // the exit codes of agents or read the configuration.
 func Events(before, after *command.State) []Event {
-	d := &differ{index: after.Index}
+	d := &differ{index: after.Index, before: before, after: after}
 	list := Diff(before, after)
 	if after.Transition != before.Transition {
 		if i := slices.IndexFunc(list, func(e Event) bool { return e.Kind == EventAction }); i >= 0 {
@@ -160,17 +161,16 @@ func (d *differ) mode(node string, wasPermanent, permanent, wasTransient, transi
 	if same(wasPermanent, permanent) && same(wasTransient, transient) {
 		return
 	}
-	if is := mode(permanent, transient); is != mode(wasPermanent, wasTransient) {
+	if is := mode(d.after, node); is != mode(d.before, node) {
 		d.add(Event{Kind: EventMode, Node: node, State: is, Text: "node " + node + " is in " + is + " mode"})
 	}
 }
 
-func mode(permanent, transient []cib.AttributeSet) string {
+func mode(s *command.State, node string) string {
+	attributes := options.At(s.Document, s.Now()).Node(node)
 	for _, name := range []string{"maintenance", "standby"} {
-		for _, sets := range [][]cib.AttributeSet{permanent, transient} {
-			if value, _ := cib.Value(sets, name); cib.IsTrue(value) {
-				return name
-			}
+		if cib.IsTrue(attributes.Text(name)) {
+			return name
 		}
 	}
 	return "normal"

@@ -54,7 +54,7 @@ func (e *Event) Fleeting() bool { return e.Kind == EventLink || e.Kind == EventC
 // Diff lists what happened between two states, in a fixed order. Unchanged parts of states share their memory, and are
 // not looked at.
 func Diff(before, after *command.State) []Event {
-	d := &differ{index: after.Index}
+	d := &differ{index: after.Index, before: before, after: after}
 	d.members(before, after)
 	d.remotes(before, after)
 	d.actions(before, after)
@@ -91,8 +91,9 @@ func Diff(before, after *command.State) []Event {
 }
 
 type differ struct {
-	index uint64
-	out   []Event
+	index         uint64
+	before, after *command.State
+	out           []Event
 }
 
 func (d *differ) add(e Event) {

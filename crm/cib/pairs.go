@@ -127,6 +127,9 @@ func PartOfID(name string) string {
 	}, name)
 }
 
+// FreeID makes an id from base that the configuration does not have.
+func FreeID(c *Configuration, base string) string { return freeID(takenIDs(c), PartOfID(base)) }
+
 func takenIDs(c *Configuration) map[string]bool {
 	taken := make(map[string]bool)
 	EachID(c, func(id, _ string, _ Pos) { taken[id] = true })

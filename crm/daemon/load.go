@@ -43,7 +43,7 @@ func (d *instance) tellLoad(ctx context.Context) error {
 		return err
 	}
 	load := float64(info.Loads[0]) / (1 << unix.SI_LOAD_SHIFT) // of the last minute: sysinfo(2)
-	e := controller.LoadReport(s.Document, d.name, load/float64(runtime.NumCPU()))
+	e := controller.LoadReport(s.Document, time.Now(), d.name, load/float64(runtime.NumCPU()))
 	if e == nil {
 		return nil
 	}

@@ -6,11 +6,13 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // route asks the kernel by which own address another one is reached, and what it knows of the MTU on the way (ip(7), ipv6(7)).
@@ -91,21 +93,18 @@ func (d *instance) routes(out *api.Local, c *cib.Configuration) {
 // strayDevices names the fence devices that this machine does not reach from one of these addresses. Their agents are not forced onto
 // the link: fencing by the wrong way is better than none.
 func strayDevices(c *cib.Configuration, fencing []netip.Addr) (warnings []string) {
-	cib.EachResource(c, func(r, _ *cib.Resource) {
-		if r.Class != "stonith" {
-			return
-		}
-		ip, _ := cib.Value(r.Params, "ip")
-		older, _ := cib.Value(r.Params, "ipaddr")
-		to, err := netip.ParseAddr(cmp.Or(ip, older))
+	reader := options.At(&cib.Document{Config: *c}, time.Now())
+	for _, r := range reader.FenceDevices() {
+		parameters := reader.Parameters(r.ID, nil)
+		to, err := netip.ParseAddr(cmp.Or(parameters.Text("ip"), parameters.Text("ipaddr")))
 		if err != nil {
-			return
+			continue
 		}
 		if from, _, err := route(to); err != nil {
 			warnings = append(warnings, fmt.Sprintf("there is no route to fence device %s (%s): is the fencing link down?", r.ID, to))
 		} else if !slices.Contains(fencing, from) {
 			warnings = append(warnings, fmt.Sprintf("fence device %s (%s) is reached from %s, not over the fencing link (%s): see \"ip route get %[2]s\"", r.ID, to, from, fencing[0]))
 		}
-	})
+	}
 	return warnings
 }

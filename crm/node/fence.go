@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/base/mutant"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/node/operation"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
@@ -272,7 +273,7 @@ func (f *fencer) begin() {
 		}
 		o.begun = true
 		f.configure()
-		timeout, err := cib.ParseInterval(cib.EffectiveProperty(f.n.con.state.Document, "fencing-timeout"))
+		timeout, err := cib.ParseInterval(options.Property(f.n.con.state.Document, f.n.wall, "fencing-timeout"))
 		if err != nil {
 			timeout = 0
 		}

@@ -5,19 +5,16 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/policy/values"
-	"github.com/quorate/quorate/crm/rule"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // nodeAttribute gives the configured attributes of a node, which a topology may go by.
 func nodeAttribute(doc *cib.Document, now time.Time) func(node, name string) (string, bool) {
+	reader := options.At(doc, now)
 	return func(node, name string) (string, bool) {
 		for i := range doc.Config.Nodes {
 			if n := &doc.Config.Nodes[i]; strings.EqualFold(n.Name, node) {
-				pairs := map[string]string{}
-				values.Pairs(n.Attributes, rule.Input{Now: now}, pairs)
-				v, ok := pairs[name]
-				return v, ok
+				return reader.Permanent(n.Name).Lookup(name)
 			}
 		}
 		return "", false

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"
@@ -65,9 +65,9 @@ func (v *votes) cannotBeOutvoted() bool {
 // for good.
 func (n *Node) keepAllowed() bool {
 	doc := n.con.state.Document
-	_, explicit := cib.Property(doc, "no-quorum-policy")
+	_, explicit := options.At(doc, n.wall).Properties().Get("no-quorum-policy")
 	_, watchdogs := command.WatchdogTimeout(doc)
-	if explicit || watchdogs || n.cfg.SharedDisk || !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+	if explicit || watchdogs || n.cfg.SharedDisk || !options.Enabled(doc, n.wall, "fencing-enabled") {
 		return false
 	}
 	f := &n.fences

@@ -182,8 +182,8 @@ func (m *members) checkTimings(e *command.Entry) error {
 	if err != nil {
 		return nil // Apply says so
 	}
-	was := timing.Contradictions(s.Document)
-	for _, text := range timing.Contradictions(doc) {
+	was := timing.Contradictions(s.Document, m.n.wall)
+	for _, text := range timing.Contradictions(doc, m.n.wall) {
 		if !slices.Contains(was, text) {
 			return &command.NetworkError{Text: text + "; nothing was changed, and --force overrides this"}
 		}

@@ -27,7 +27,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/executor"
-	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/node/alert"
 	"github.com/quorate/quorate/crm/node/attribute"
 	"github.com/quorate/quorate/crm/node/controller"
@@ -514,7 +514,7 @@ func (n *Node) work() {
 		n.note(Warn, "no leader with quorum is heard: this node keeps its services and starts nothing until the other voter is fenced or back")
 	default:
 		n.note(Warn, "no leader with quorum is heard: this node does what no-quorum-policy says with what runs here",
-			"no-quorum-policy", cib.EffectiveProperty(n.con.state.Document, "no-quorum-policy"))
+			"no-quorum-policy", options.Property(n.con.state.Document, n.wall, "no-quorum-policy"))
 	}
 	n.own.work()
 	for _, p := range n.member.Do() {

@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/quorate/quorate/agents"
-	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/node/attribute"
 	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/store/command"
@@ -251,7 +251,7 @@ func (n *Node) applied(a applied) {
 		n.fences.forget()
 	case m.Fenced == uint64(n.cfg.Incarnation) && n.out.Err == nil:
 		n.out.Err = ErrFenced
-		if cib.EffectiveProperty(n.con.state.Document, "fencing-reaction") == "panic" || n.self.overdue() {
+		if options.Property(n.con.state.Document, n.wall, "fencing-reaction") == "panic" || n.self.overdue() {
 			n.out.Err = fmt.Errorf("%w; %w", ErrFenced, ErrPanic)
 		}
 	}

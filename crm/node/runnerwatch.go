@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/fencing"
 	"github.com/quorate/quorate/membership"
@@ -80,7 +81,7 @@ func (r *runnerWatch) tick() {
 func (r *runnerWatch) dispensable() bool {
 	n := r.n
 	doc, voters := n.con.state.Document, n.votes.conf.Voters
-	if own := doc.Config.Node(n.cfg.Name); own == nil || own.Witness || !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+	if own := doc.Config.Node(n.cfg.Name); own == nil || own.Witness || !options.Enabled(doc, r.n.wall, "fencing-enabled") {
 		return false
 	}
 	others := 0

@@ -51,6 +51,8 @@ type Decision struct {
 	Graph *transition.Graph
 	// Messages name what is wrong with the document, in the order met.
 	Messages []model.Message
+	// SpecChange is the next time at which a rule with a date_spec may have another result. Zero means never.
+	SpecChange time.Time
 }
 
 // State reads the document without deciding: the present state of nodes and resources, for display. An
@@ -117,5 +119,6 @@ func Decide(in Input) (*Decision, error) {
 	if !in.WithoutGraph {
 		d.Graph, d.Messages = schedule.Graph(c, in.Rows), c.Messages
 	}
+	d.SpecChange = c.SpecChange
 	return d, nil
 }

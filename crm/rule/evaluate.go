@@ -49,11 +49,27 @@ type Operation struct {
 type Result struct {
 	Pass bool
 	// Recheck is the earliest time after Input.Now, with a resolution of one second, at which one of the date
-	// expressions that were evaluated has another result; zero = none. Fields of a date_spec count as never
-	// changing (docs/policy/inputs.md 8.4).
+	// expressions that were evaluated has another result; zero = none. It leaves out date_spec
+	// (docs/policy/inputs.md 8.4).
 	Recheck time.Time
+	// SpecChange is the earliest time at which a date_spec that was evaluated may have another result; zero = none.
+	SpecChange time.Time
 	// Problems name the conditions that could not be evaluated, and failed for that reason.
 	Problems []Problem
+}
+
+// Add takes over the problems of another result, and its times where they are earlier.
+func (r *Result) Add(other Result) {
+	r.Recheck, r.SpecChange = Earliest(r.Recheck, other.Recheck), Earliest(r.SpecChange, other.SpecChange)
+	r.Problems = append(r.Problems, other.Problems...)
+}
+
+// Earliest returns the earlier of two times, of which a zero one means never.
+func Earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }
 
 // Problem is something wrong with a rule.
@@ -125,8 +141,8 @@ func (e *evaluation) fail(id, format string, args ...any) bool {
 }
 
 func (e *evaluation) recheck(t time.Time) {
-	if t.After(e.now) && (e.res.Recheck.IsZero() || t.Before(e.res.Recheck)) {
-		e.res.Recheck = t
+	if t.After(e.now) {
+		e.res.Recheck = Earliest(e.res.Recheck, t)
 	}
 }
 
@@ -602,6 +618,7 @@ func (s *DateSpec) fields() [10]specField {
 }
 
 func (e *evaluation) spec(s *DateSpec) bool {
+	var ends time.Time
 	for _, f := range s.fields() {
 		if f.text == "" {
 			continue
@@ -610,11 +627,37 @@ func (e *evaluation) spec(s *DateSpec) bool {
 		if err != nil {
 			return e.fail(s.ID, "%s: %v", f.name, err)
 		}
+		change := f.nextChange(r, e.now)
 		if !r.Contains(f.value(e.now)) {
+			e.res.SpecChange = Earliest(e.res.SpecChange, change)
 			return false
 		}
+		ends = Earliest(ends, change)
 	}
+	e.res.SpecChange = Earliest(e.res.SpecChange, ends)
 	return true
+}
+
+// nextChange returns the time at which a field enters or leaves its range. It is zero if seconds or minutes never do.
+// The other fields change at a full hour. For them it looks 61 hours ahead, and returns that time if nothing changes before.
+func (f *specField) nextChange(r iso8601.Range, now time.Time) time.Time {
+	step, gone := time.Hour, time.Duration(now.Minute())*time.Minute+time.Duration(now.Second())*time.Second
+	switch f.name {
+	case "seconds":
+		step = time.Second
+	case "minutes":
+		step = time.Minute
+	}
+	t, inside := now.Add(-gone%step), r.Contains(f.value(now))
+	for range 61 {
+		if t = t.Add(step); r.Contains(f.value(t)) != inside {
+			return t
+		}
+	}
+	if step < time.Hour {
+		return time.Time{} // all values of the field were tried
+	}
+	return t
 }
 
 func (e *evaluation) resource(x *ResourceExpression) bool {

@@ -571,3 +571,35 @@ func TestAgainstPacemaker(t *testing.T) {
 		}
 	}
 }
+
+// Decisions that are made at each SpecChange miss no change of the result.
+func TestEvaluate_SpecChange(t *testing.T) {
+	t.Parallel()
+	zone := time.FixedZone("", 5*3600+1800)
+	start := time.Date(2030, 1, 4, 8, 58, 50, 0, zone) // a Friday
+	for _, row := range []struct {
+		spec DateSpec
+		// The result changes first at that time, after at most that many evaluations.
+		want        time.Time
+		evaluations int
+	}{
+		{DateSpec{Seconds: "0-29"}, start.Add(10 * time.Second), 1},
+		{DateSpec{Minutes: "58"}, start.Add(10 * time.Second), 1},
+		{DateSpec{Minutes: "5"}, time.Date(2030, 1, 4, 9, 5, 0, 0, zone), 1},
+		{DateSpec{Hours: "9-16", WeekDays: "1-5"}, time.Date(2030, 1, 4, 9, 0, 0, 0, zone), 1},
+		{DateSpec{Hours: "0-23", WeekDays: "1-5"}, time.Date(2030, 1, 5, 0, 0, 0, 0, zone), 1},
+		{DateSpec{Hours: "2", WeekDays: "7"}, time.Date(2030, 1, 6, 2, 0, 0, 0, zone), 3},
+		{DateSpec{Months: "2"}, time.Date(2030, 2, 1, 0, 0, 0, 0, zone), 11},
+	} {
+		r := &Rule{Conditions: []Condition{{Date: &DateExpression{Operation: "date_spec", Spec: &row.spec}}}}
+		first := Evaluate(r, Input{Now: start})
+		now, result := start, first
+		for i := 0; i < row.evaluations && result.Pass == first.Pass; i++ {
+			now = result.SpecChange
+			result = Evaluate(r, Input{Now: now})
+		}
+		if !now.Equal(row.want) || result.Pass == first.Pass || !first.Recheck.IsZero() {
+			t.Errorf("%+v: at %v the result is %+v, want a change at %v", row.spec, now, result, row.want)
+		}
+	}
+}

@@ -6,6 +6,10 @@
 // goroutines at once.
 package rule
 
+import (
+	"slices"
+)
+
 // Rule is one rule element with its conditions. The zero value has no conditions and passes.
 type Rule struct {
 	ID    string
@@ -86,4 +90,9 @@ type OperationExpression struct {
 	ID       string
 	Name     string
 	Interval string
+}
+
+// ReadsNode reports whether the result of a rule depends on the attributes of a node.
+func (r *Rule) ReadsNode() bool {
+	return slices.ContainsFunc(r.Conditions, func(c Condition) bool { return c.Attribute != nil || c.Rule != nil && c.Rule.ReadsNode() })
 }

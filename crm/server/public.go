@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibtoml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/status"
@@ -123,7 +124,7 @@ func (v *view) of(st *command.State, leader string) (*model.Cluster, error) {
 	if v.state == st && v.leader == leader && time.Since(v.made) < viewTime {
 		return v.cluster, nil
 	}
-	c, err := policy.State(policy.Input{Document: command.PolicyDocument(st, leader), Now: time.Now().UTC(), Quorate: leader != ""})
+	c, err := policy.State(policy.Input{Document: command.PolicyDocument(st, leader), Now: time.Now(), Quorate: leader != ""})
 	if err != nil {
 		return nil, err
 	}
@@ -168,13 +169,13 @@ func (s *Server) cluster(w http.ResponseWriter, r *http.Request, id acl.Identity
 	}
 	l := s.cfg.Backend.Local()
 	out := api.Cluster{Name: st.ClusterName(), ID: st.ClusterID, Answers: l.Node, Leader: leader, Quorate: l.Quorate, Waits: l.Waits, Level: st.Feature, Index: st.Index,
-		Fencing:     cib.IsTrue(cib.EffectiveProperty(st.Document, "fencing-enabled")),
-		Maintenance: cib.IsTrue(cib.EffectiveProperty(st.Document, "maintenance-mode"))}
+		Fencing:     options.Enabled(st.Document, time.Now(), "fencing-enabled"),
+		Maintenance: options.Enabled(st.Document, time.Now(), "maintenance-mode")}
 	if s.readsAll(r.Context(), id) {
 		out.Parameters = map[string]string{}
 		for _, o := range cib.Properties() {
 			if !o.Internal {
-				out.Parameters[o.Name] = cib.EffectiveProperty(st.Document, o.Name)
+				out.Parameters[o.Name] = options.Property(st.Document, time.Now(), o.Name)
 			}
 		}
 	}

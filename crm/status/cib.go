@@ -71,7 +71,7 @@ func RemoveOwnProperties(c, was *cib.Configuration, s *command.State) {
 // OwnProperties are the cluster properties that the cluster sets by itself.
 func OwnProperties(s *command.State) []cib.Attr {
 	return []cib.Attr{
-		{Name: "have-watchdog", Value: cib.EffectiveProperty(s.Document, "have-watchdog")},
+		{Name: "have-watchdog", Value: s.Property("have-watchdog")},
 		{Name: "dc-version", Value: PacemakerVersion + "-" + version.Version},
 		{Name: "cluster-infrastructure", Value: "quorate"},
 		{Name: "cluster-name", Value: s.ClusterName()},

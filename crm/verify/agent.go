@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // answer is what Metadata said of an agent.
@@ -146,9 +148,10 @@ func (k *agentChecker) resource(r *cib.Resource) {
 // has joined anew. The cluster knows it by the agent's metadata; a simulation of the file alone does not.
 func (k *agentChecker) unfencing(r, pattern *cib.Resource, meta *agents.Metadata) {
 	on, _ := meta.Action(agents.OpOn)
-	_, own := cib.Value(r.Meta, "provides")
-	_, common := cib.Value(pattern.Meta, "provides")
-	if r.Kind == cib.Primitive && pattern.Class == "stonith" && on.Automatic && !own && !common {
+	if r.Kind != cib.Primitive || pattern.Class != "stonith" || !on.Automatic {
+		return
+	}
+	if _, said := options.At(k.doc, time.Time{}).Meta(r.ID).Get("provides"); !said {
 		k.add(cib.Warning, r.Pos, r, "say so in the configuration: meta provides=unfencing",
 			"its agent unfences: services start on a node only after %s has given it access", r.ID)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestWithoutEffect(t *testing.T) {
@@ -12,7 +13,7 @@ func TestWithoutEffect(t *testing.T) {
 		"primitive a systemd:a\nclone as a meta globally-unique=true\nprimitive b ocf:x:B meta globally-unique=true\nclone bs b\n"+
 		"primitive c ocf:x:C\nclone cs c meta globally-unique=true\nrole r read xpath:/cib\n")
 	var got []string
-	for _, p := range withoutEffect(doc) {
+	for _, p := range withoutEffect(doc, time.Time{}) {
 		text, _, _ := strings.Cut(p.Text, ":")
 		got = append(got, p.Where+": "+text)
 	}

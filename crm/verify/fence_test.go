@@ -114,14 +114,14 @@ func TestFenceHosts(t *testing.T) {
 		{"pcmk_host_check", "none", ""},
 		{"ip", "192.0.2.1", ""},
 	} {
-		got := FenceHosts(device("fence_x", tt.name, tt.value))
+		got := FenceHosts(device("fence_x", tt.name, tt.value), time.Time{})
 		if tt.want == "" && len(got) != 0 || tt.want != "" && (len(got) != 1 || !strings.Contains(got[0].Hint, tt.want) || got[0].Severity != cib.Warning) {
 			t.Errorf("%s=%s: FenceHosts() = %+v, want a hint with %q", tt.name, tt.value, got, tt.want)
 		}
 	}
 	doc := device("fence_x", "pcmk_host_list", "later")
 	doc.Config.Nodes = nil
-	if got := FenceHosts(doc); len(got) != 0 {
+	if got := FenceHosts(doc, time.Time{}); len(got) != 0 {
 		t.Errorf("without nodes: FenceHosts() = %+v", got)
 	}
 }
@@ -146,7 +146,7 @@ func TestFenceHosts_OfARemovedNode(t *testing.T) {
 	t.Parallel()
 	const lost = "node n1\nprimitive f2 stonith:fence_x params pcmk_host_list=n2\n"
 	for more, want := range map[string]bool{"": true, "primitive f1 stonith:fence_x params pcmk_host_list=n1\n": false} {
-		if found := FenceHosts(document(t, lost+more)); len(found) != 1 || strings.Contains(found[0].String(), "did you mean") != want {
+		if found := FenceHosts(document(t, lost+more), time.Time{}); len(found) != 1 || strings.Contains(found[0].String(), "did you mean") != want {
 			t.Errorf("with %q: %v", more, found)
 		}
 	}

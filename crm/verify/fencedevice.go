@@ -1,14 +1,12 @@
 package verify
 
 import (
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/policy/values"
-	"github.com/quorate/quorate/crm/rule"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // FenceDevice is a fence device of the document that is not disabled.
@@ -22,43 +20,19 @@ type FenceDevice struct {
 
 // UsableFenceDevices lists the devices that the cluster may use, in the order of the configuration.
 func UsableFenceDevices(doc *cib.Document, now time.Time) (list []FenceDevice) {
-	in := rule.Input{Now: now}
-	var walk func(r *cib.Resource, above [][]cib.AttributeSet)
-	walk = func(r *cib.Resource, above [][]cib.AttributeSet) {
-		for _, m := range r.Members {
-			walk(m, slices.Concat([][]cib.AttributeSet{r.Meta}, above))
+	reader := options.At(doc, now)
+	for _, r := range reader.FenceDevices() {
+		if reader.Stopped(r.ID) {
+			continue
 		}
-		class, kind, params, meta := r.Class, r.Type, r.Params, r.Meta
-		if r.Template != "" {
-			at := slices.IndexFunc(doc.Config.Resources, func(t *cib.Resource) bool { return t.Kind == cib.Template && t.ID == r.Template })
-			if at < 0 {
-				return
-			}
-			t := doc.Config.Resources[at]
-			class, kind, params, meta = t.Class, t.Type, slices.Concat(t.Params, params), slices.Concat(t.Meta, meta)
-		}
-		if r.Kind != cib.Primitive || !strings.EqualFold(class, agents.ClassFence) {
-			return
-		}
-		d := FenceDevice{ID: r.ID, Agent: agents.Ref{Class: agents.ClassFence, Type: kind}, Params: map[string]string{}}
-		values.Pairs(params, in, d.Params)
-		metas := map[string]string{}
-		for _, sets := range slices.Concat([][]cib.AttributeSet{meta}, above, [][]cib.AttributeSet{doc.Config.ResourceDefaults}) {
-			values.Pairs(sets, in, metas)
-		}
-		if strings.EqualFold(metas["target-role"], "Stopped") {
-			return
-		}
-		d.Provides = strings.EqualFold(metas["provides"], "unfencing")
+		d := FenceDevice{ID: r.ID, Agent: agents.Ref{Class: agents.ClassFence, Type: r.Type}, Params: reader.Parameters(r.ID, nil).Values,
+			Provides: strings.EqualFold(reader.Meta(r.ID).Text("provides"), "unfencing")}
 		for i := range doc.Config.Constraints {
 			if c := &doc.Config.Constraints[i]; c.Kind == cib.Location && c.Resource == r.ID && c.Node != "" && c.Score == "-INFINITY" {
 				d.Banned = append(d.Banned, c.Node)
 			}
 		}
 		list = append(list, d)
-	}
-	for _, r := range doc.Config.Resources {
-		walk(r, nil)
 	}
 	return list
 }

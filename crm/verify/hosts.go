@@ -5,39 +5,21 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/fencing"
 )
 
-// FenceDevices returns the fence devices of a configuration as their parameters describe them, without what only agents and rules know.
-func FenceDevices(doc *cib.Document) (list []fencing.Device, params []map[string]string) {
-	templates := templatesOf(doc)
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		class, template := r.Class, templates[r.Template]
-		if template != nil {
-			class = template.Class
-		}
-		if r.Kind != cib.Primitive || class != "stonith" {
-			return
-		}
-		own := map[string]string{}
-		add := func(list []cib.AttributeSet) {
-			for i := range list {
-				for _, p := range list[i].Pairs {
-					if _, set := own[p.Name]; !set {
-						own[p.Name] = p.Value
-					}
-				}
-			}
-		}
-		add(r.Params)
-		if template != nil {
-			add(template.Params)
-		}
+// FenceDevices returns the fence devices of a configuration as their parameters describe them, without what only agents know.
+func FenceDevices(doc *cib.Document, now time.Time) (list []fencing.Device, params []map[string]string) {
+	reader := options.At(doc, now)
+	for _, r := range reader.FenceDevices() {
+		own := reader.Parameters(r.ID, nil).Values
 		d, _ := fencing.ParseDevice(r.ID, own, fencing.Capabilities{Status: true})
 		list, params = append(list, d), append(params, own)
-	})
+	}
 	return list, params
 }
 
@@ -57,13 +39,13 @@ func FenceTopology(doc *cib.Document) (out fencing.Topology) {
 
 // FenceHosts names the fence devices whose list or map of hosts has no node of the cluster in it, because of a slip or of quotes
 // that became part of a value: such a device fences nobody.
-func FenceHosts(doc *cib.Document) []cib.Problem {
+func FenceHosts(doc *cib.Document, now time.Time) []cib.Problem {
 	nodes := nodeNames(doc)
 	if len(nodes) == 0 {
 		return nil // a definition for nodes that are to come
 	}
 	var out []cib.Problem
-	devices, _ := FenceDevices(doc)
+	devices, _ := FenceDevices(doc, now)
 	for i := range devices {
 		d := &devices[i]
 		name, hosts := "pcmk_host_list", slices.Clone(d.Hosts)
@@ -115,13 +97,10 @@ func nodeNames(doc *cib.Document) (names []string) {
 	if len(names) == 0 {
 		return nil
 	}
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		if r.Kind == cib.Primitive && r.Provider == "pacemaker" && r.Type == "remote" {
-			names = append(names, r.ID)
+	for _, n := range doc.Config.RemoteNodes() {
+		if !n.Container {
+			names = append(names, n.Name)
 		}
-		if guest, _ := cib.Value(r.Meta, "remote-node"); guest != "" {
-			names = append(names, guest)
-		}
-	})
+	}
 	return names
 }

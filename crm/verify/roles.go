@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // roles finds rights that allow nothing, roles that take the place of shipped ones, and users and groups that get nothing by theirs.
@@ -46,7 +47,7 @@ func idle(doc *cib.Document, t *cib.ACLTarget) (first string) {
 			return "" // a shipped one, or none, which is said elsewhere
 		}
 		r := &doc.Config.Roles[at]
-		if len(r.Rights) > 0 || len(r.Permissions) > 0 && cib.IsTrue(cib.EffectiveProperty(doc, "enable-acl")) {
+		if len(r.Rights) > 0 || len(r.Permissions) > 0 && cib.IsTrue(options.Fixed(doc, "enable-acl")) {
 			return ""
 		}
 		if first == "" {

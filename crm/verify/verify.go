@@ -11,9 +11,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // Reasons why there is no metadata.
@@ -44,6 +46,8 @@ type Input struct {
 	// no new configuration should have, and agents are asked about what changes only; nil = all of After is new.
 	Before *cib.Document
 	After  *cib.Document
+	// Now is the time at which rules are evaluated.
+	Now time.Time
 	// Metadata is nil where agents cannot be asked; then nothing is said of them.
 	Metadata Metadata
 }
@@ -55,14 +59,14 @@ func Problems(in Input) []cib.Problem {
 		return []cib.Problem{*p} // to look further may take all memory
 	}
 	known := make(map[string]bool)
-	before, found := in.Before, general(in.After)
+	before, found := in.Before, general(in.After, in.Now)
 	if before == nil {
 		before = &cib.Document{}
 	} else if len(found) > 0 {
-		for _, p := range general(before) {
+		for _, p := range general(before, in.Now) {
 			known[p.Where+"\x00"+p.Text] = p.Severity == cib.Warning
 		}
-		for _, p := range outdated(before) {
+		for _, p := range outdated(before, in.Now) {
 			known[p.Where+"\x00"+p.Text] = true
 		}
 	}
@@ -72,6 +76,9 @@ func Problems(in Input) []cib.Problem {
 			strict(&p, in.Before != nil)
 			out = append(out, p)
 		}
+	}
+	if in.Before != nil {
+		out = append(out, overridden(in.Before, in.After, in.Now)...)
 	}
 	if in.Metadata == nil {
 		return out
@@ -83,16 +90,17 @@ func Problems(in Input) []cib.Problem {
 }
 
 // general is what can be said without agents.
-func general(doc *cib.Document) []cib.Problem {
+func general(doc *cib.Document, now time.Time) []cib.Problem {
 	out := cib.Check(doc)
-	out = append(out, noFencing(doc)...)
-	out = append(out, FenceHosts(doc)...)
-	out = append(out, fenceTimes(doc)...)
+	out = append(out, noFencing(doc, now)...)
+	out = append(out, FenceHosts(doc, now)...)
+	out = append(out, fenceTimes(doc, now)...)
 	out = append(out, References(doc)...)
-	out = append(out, outdated(doc)...)
-	out = append(out, withoutEffect(doc)...)
+	out = append(out, outdated(doc, now)...)
+	out = append(out, withoutEffect(doc, now)...)
+	out = append(out, unfixed(doc)...)
 	out = append(out, roles(doc)...)
-	return append(out, ignored(doc)...)
+	return append(out, ignored(doc, now)...)
 }
 
 func problem(s cib.Severity, pos cib.Pos, where, hint, format string, args ...any) cib.Problem {
@@ -101,8 +109,8 @@ func problem(s cib.Severity, pos cib.Pos, where, hint, format string, args ...an
 
 // noFencing refuses resources where fencing is on and there is nothing to fence with: the cluster would start none of
 // them.
-func noFencing(doc *cib.Document) []cib.Problem {
-	if !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+func noFencing(doc *cib.Document, now time.Time) []cib.Problem {
+	if !options.Enabled(doc, now, "fencing-enabled") {
 		return nil
 	}
 	templates := templatesOf(doc)
@@ -121,8 +129,8 @@ func noFencing(doc *cib.Document) []cib.Problem {
 			resources = true
 		}
 	})
-	devices = devices || cib.IsTrue(cib.EffectiveProperty(doc, "have-watchdog"))
-	watchdog := strings.TrimSpace(cib.EffectiveProperty(doc, "fencing-watchdog-timeout"))
+	devices = devices || options.Enabled(doc, now, "have-watchdog")
+	watchdog := strings.TrimSpace(options.Property(doc, now, "fencing-watchdog-timeout"))
 	if ms, err := cib.ParseInterval(watchdog); err == nil && ms > 0 || strings.HasPrefix(watchdog, "-") {
 		devices = true
 	}
@@ -167,14 +175,21 @@ func templatesOf(doc *cib.Document) map[string]*cib.Resource {
 
 // outdated names what old configurations may have and new ones should not: resources with names that no agent is run for, or that are to be
 // promoted and never are, and meta-attributes of groups that have gone.
-func outdated(doc *cib.Document) []cib.Problem {
+func outdated(doc *cib.Document, now time.Time) []cib.Problem {
 	var out []cib.Problem
+	reader := options.At(doc, now)
 	var walk func(list []*cib.Resource, promotable bool)
 	walk = func(list []*cib.Resource, promotable bool) {
 		for _, r := range list {
-			meta, _ := cib.Value(r.Meta, "promotable")
-			can := promotable || r.LegacyMaster || r.Kind == cib.Bundle || cib.IsTrue(meta)
-			role, _ := cib.Value(r.Meta, "target-role")
+			meta := reader.Meta(r.ID)
+			can := promotable || r.Kind == cib.Bundle || cib.IsTrue(meta.Text("promotable"))
+			own := func(name string) string {
+				if v, _ := meta.Get(name); v.Owner == r.ID {
+					return v.Text
+				}
+				return ""
+			}
+			role := own("target-role")
 			promoted := slices.ContainsFunc([]string{"Promoted", "Unpromoted", "Master", "Slave"}, func(s string) bool { return strings.EqualFold(s, role) })
 			if r.Kind == cib.Primitive && agents.ValidateName("resource", r.ID) != nil {
 				out = append(out, problem(cib.Error, r.Pos, fmt.Sprintf("%s %s", r.Kind, r.ID), "give it another name",
@@ -185,7 +200,7 @@ func outdated(doc *cib.Document) []cib.Problem {
 					"target-role=%s is for promotable clones only", role))
 			}
 			for _, name := range []string{"ordered", "collocated"} {
-				if v, _ := cib.Value(r.Meta, name); cib.IsFalse(v) && r.Kind == cib.Group {
+				if v := own(name); cib.IsFalse(v) && r.Kind == cib.Group {
 					out = append(out, problem(cib.Error, r.Pos, fmt.Sprintf("%s %s", r.Kind, r.ID), "use an order or a colocation with a set of resources instead of a group",
 						"%s=%s of groups is not supported any more", name, v))
 				}
@@ -198,9 +213,9 @@ func outdated(doc *cib.Document) []cib.Problem {
 }
 
 // ignored names what the policy would ignore or take otherwise than it was written.
-func ignored(doc *cib.Document) []cib.Problem {
+func ignored(doc *cib.Document, now time.Time) []cib.Problem {
 	var out []cib.Problem
-	enabled := cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled"))
+	enabled := options.Enabled(doc, now, "fencing-enabled")
 	clones := make(map[string]string) // what is inside of a clone
 	cib.EachResource(&doc.Config, func(r, parent *cib.Resource) {
 		if parent == nil {

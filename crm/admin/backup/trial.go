@@ -66,7 +66,7 @@ func Try(c *Content, now time.Time) (*Trial, error) {
 		state = next
 	}
 	t.Document = state.Document
-	for _, p := range verify.Problems(verify.Input{After: t.Document}) {
+	for _, p := range verify.Problems(verify.Input{Now: time.Now(), After: t.Document}) {
 		if p.Severity == cib.Error {
 			return nil, fmt.Errorf("configuration of the backup: %s", p.String())
 		}

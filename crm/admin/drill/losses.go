@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 )
 
@@ -78,9 +80,10 @@ func (l Losses) Disk(node string) (Scenario, error) {
 // Site is the loss of all nodes whose attribute has a value.
 func (l Losses) Site(attribute, value string) (Scenario, error) {
 	var names []string
+	reader := options.At(l.Document, time.Now())
 	for i := range l.Document.Config.Nodes {
 		n := &l.Document.Config.Nodes[i]
-		if got, _ := cib.Value(n.Attributes, attribute); got == value && (slices.Contains(l.Online, n.Name) || slices.Contains(l.Remote, n.Name)) {
+		if reader.Permanent(n.Name).Text(attribute) == value && (slices.Contains(l.Online, n.Name) || slices.Contains(l.Remote, n.Name)) {
 			names = append(names, n.Name)
 		}
 	}

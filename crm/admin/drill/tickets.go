@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/forecast"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/simulate"
@@ -65,7 +66,7 @@ func loseTickets(f *forecast.Forecast, before *model.Cluster, known *cib.Documen
 		}
 		loss := TicketLoss{Ticket: t.ID, Expires: t.Expires, Worst: next.Whole.Worst.Milliseconds(), Active: []string{}}
 		if next.Whole.Fenced {
-			ms, _ := cib.ParseInterval(cib.EffectiveProperty(in.Document, "fencing-timeout")) // the configuration was checked
+			ms, _ := cib.ParseInterval(options.Property(in.Document, in.Now, "fencing-timeout")) // the configuration was checked
 			loss.Worst += int64(ms)
 		}
 		for _, r := range c.TicketUsers()[t.ID] {

@@ -25,7 +25,7 @@ func viewBudget(st *command.State) (v *Budget, over string) {
 	if budget == 0 {
 		return nil, ""
 	}
-	spent, why := timing.Sum(timing.Spent(st.Document))
+	spent, why := timing.Sum(timing.Spent(st.Document, time.Now()))
 	v = &Budget{Milliseconds: budget.Milliseconds(), Spent: spent.Milliseconds(), Left: max(0, budget-spent).Milliseconds(), Why: why}
 	for i := range st.Fencing {
 		if f := &st.Fencing[i]; f.OK && !f.Confirmed() && f.Op != "on" && f.Started > 0 {

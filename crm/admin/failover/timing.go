@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/policy"
 	reasons "github.com/quorate/quorate/crm/policy/explain"
@@ -136,7 +137,7 @@ func headStart(st *command.State) time.Duration {
 
 // usableDevices are the fence devices that are not stopped and whose agent is wanted.
 func usableDevices(st *command.State, wanted func(agent string) bool) []fencing.Device {
-	devices, _ := verify.FenceDevices(st.Document)
+	devices, _ := verify.FenceDevices(st.Document, time.Now())
 	usable := verify.UsableFenceDevices(st.Document, time.Now())
 	return slices.DeleteFunc(devices, func(d fencing.Device) bool {
 		return !slices.ContainsFunc(usable, func(u verify.FenceDevice) bool { return u.ID == d.ID && wanted(u.Agent.Type) })
@@ -152,14 +153,14 @@ func fencingSpan(st *command.State, node string) span {
 		return span{what: "fencing", why: "the stop of " + r.Launcher + " fences it"}
 	}
 	timeout := fencing.DefaultTimeout
-	if ms, err := cib.ParseInterval(cib.EffectiveProperty(st.Document, "fencing-timeout")); err == nil && ms > 0 {
+	if ms, err := cib.ParseInterval(options.Property(st.Document, time.Now(), "fencing-timeout")); err == nil && ms > 0 {
 		timeout = time.Duration(ms) * time.Millisecond
 	}
 	devices := usableDevices(st, func(agent string) bool { return !slices.Contains(command.Unguarded(st, agent), node) })
 	levels, _ := fencing.Plan(fencing.Subject{Target: node, Action: fencing.Reboot}, devices, verify.FenceTopology(st.Document))
 	out := span{what: "fencing"}
 	var parts []string
-	if ms, err := cib.ParseInterval(cib.EffectiveProperty(st.Document, "priority-fencing-delay")); err == nil && ms > 0 && len(levels) > 0 {
+	if ms, err := cib.ParseInterval(options.Property(st.Document, time.Now(), "priority-fencing-delay")); err == nil && ms > 0 && len(levels) > 0 {
 		out.time = time.Duration(ms) * time.Millisecond
 		parts = append(parts, fmt.Sprintf("priority-fencing-delay %v", out.time))
 	}
@@ -254,13 +255,13 @@ func longest(g *transition.Graph) (time.Duration, []string) {
 // Contradictions names settings that cannot work together, with the sum.
 func Contradictions(st *command.State) (list []string) {
 	doc := st.Document
-	list = timing.Contradictions(doc)
+	list = timing.Contradictions(doc, time.Now())
 	timeout := fencing.DefaultTimeout
-	if ms, err := cib.ParseInterval(cib.EffectiveProperty(doc, "fencing-timeout")); err == nil && ms > 0 {
+	if ms, err := cib.ParseInterval(options.Property(doc, time.Now(), "fencing-timeout")); err == nil && ms > 0 {
 		timeout = time.Duration(ms) * time.Millisecond
 	}
-	priority, _ := cib.ParseInterval(cib.EffectiveProperty(doc, "priority-fencing-delay"))
-	devices, params := verify.FenceDevices(doc)
+	priority, _ := cib.ParseInterval(options.Property(doc, time.Now(), "priority-fencing-delay"))
+	devices, params := verify.FenceDevices(doc, time.Now())
 	for i := range devices {
 		d := &devices[i]
 		sum, parts := time.Duration(0), []string(nil)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"
@@ -87,7 +88,7 @@ func Run(st *command.State, networks []netip.Prefix, ask func(device, node, oper
 	}
 	remotes := st.Document.Config.RemoteNodes()
 	targets := targetsOf(st, witness, remotes)
-	devices, params := verify.FenceDevices(st.Document)
+	devices, params := verify.FenceDevices(st.Document, time.Now())
 	usable := verify.UsableFenceDevices(st.Document, time.Now())
 	check.Devices = make([]Device, len(devices))
 	var asked sync.WaitGroup
@@ -128,12 +129,8 @@ func Run(st *command.State, networks []netip.Prefix, ask func(device, node, oper
 			}
 		}
 		// As a fencing would: a level of the topology counts only with all its devices, and a device outside of it does not.
-		levels, _ := fencing.Plan(fencing.Subject{Target: target, Action: fencing.Reboot, Attribute: func(name string) (string, bool) {
-			if c := st.Document.Config.Node(target); c != nil {
-				return cib.Value(c.Attributes, name)
-			}
-			return "", false
-		}}, reached, topology)
+		levels, _ := fencing.Plan(fencing.Subject{Target: target, Action: fencing.Reboot,
+			Attribute: options.At(st.Document, time.Now()).Permanent(target).Lookup}, reached, topology)
 		used := slices.Concat(levels...)
 		for j := range reached {
 			switch know, _ := reached[j].Knows(target); {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -30,7 +31,7 @@ type Schedule struct {
 
 // ScheduleOf reads it from the document.
 func ScheduleOf(doc *cib.Document) (s Schedule) {
-	if ms, err := cib.ParseInterval(cib.EffectiveProperty(doc, "fencing-test-interval")); err == nil && ms > 0 {
+	if ms, err := cib.ParseInterval(options.Property(doc, time.Now(), "fencing-test-interval")); err == nil && ms > 0 {
 		s.Interval = max(time.Duration(ms)*time.Millisecond, shortest)
 	}
 	for i := range doc.Status.Nodes {

@@ -457,7 +457,7 @@ func (o *Outlook) settings() (out []notice) {
 		look(text, "", "")
 	}
 	if o.State != nil && (o.Local == nil || !o.Local.StatusOnly) { // they quote parameters
-		for _, p := range verify.FenceHosts(o.State.Document) {
+		for _, p := range verify.FenceHosts(o.State.Document, time.Now()) {
 			look(fmt.Sprintf("%s: %s", p.Where, p.Text), "", p.Hint)
 		}
 	}

@@ -47,7 +47,7 @@ func fencingTroubles(s *command.State, c *model.Cluster) (lines []string) {
 		lines = append(lines, fmt.Sprintf("Fencing of %s has FAILED %sat %s by %s: %s", n.Name, times(len(failures)), clock(time.UnixMilli(last.Ended)), last.By, last.Detail),
 			fmt.Sprintf("What ran on %s starts nowhere else until it is fenced, which is tried again and again. Is %s off for certain? Then: crm node clearstate %s", n.Name, n.Name, n.Name))
 	}
-	for _, p := range verify.FenceHosts(s.Document) {
+	for _, p := range verify.FenceHosts(s.Document, time.Now()) {
 		lines = append(lines, fmt.Sprintf("%s: %s; %s", p.Where, p.Text, p.Hint))
 	}
 	if test := fencecheck.ScheduleOf(s.Document); test.Failure != "" {

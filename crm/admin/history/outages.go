@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -84,7 +83,7 @@ func (e *entry) down(in *api.Incident, instance, node, task string, at time.Time
 		return
 	}
 	was, active := e.end(instance, node, task)
-	if !active && task != "start" || task == "stop" && unwanted(e.After.Document, base(instance)) {
+	if !active && task != "start" || task == "stop" && options.At(e.After.Document, e.Now).Stopped(base(instance)) {
 		return
 	}
 	others := e.placesOf(base(instance))
@@ -105,18 +104,6 @@ func (e *entry) downWithLauncher(in *api.Incident, launcher string, at time.Time
 			e.downWithNode(in, r.Node.Name, at)
 		}
 	}
-}
-
-// unwanted reports whether a resource is to be stopped by its own target-role, or that of its group or clone.
-func unwanted(doc *cib.Document, id string) bool {
-	r, parent, found := cibcrm.Find(&doc.Config, id)
-	return found && slices.ContainsFunc([]*cib.Resource{r, parent}, func(r *cib.Resource) bool {
-		if r == nil {
-			return false
-		}
-		role, _ := cib.Value(r.Meta, "target-role")
-		return strings.EqualFold(role, "Stopped")
-	})
 }
 
 // downWithNode begins the outages of what a lost node ran.

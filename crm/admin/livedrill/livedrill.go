@@ -17,7 +17,7 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/audit"
-	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -114,7 +114,7 @@ func checkLoss(st *command.State, here string, sc *drill.Scenario) error {
 			Next("crm drill quorum --live is for that")
 	case slices.Contains(sc.Lost, here):
 		return admin.Failf("no-drill", "%s is this node, which would be fenced with the drill on it", here).Next("call it on a node that stays")
-	case !cib.IsTrue(cib.EffectiveProperty(st.Document, "fencing-enabled")):
+	case !options.Enabled(st.Document, time.Now(), "fencing-enabled"):
 		return admin.Failf("no-fencing", "fencing is off: the services of a lost node would run twice").
 			Next("crm configure property fencing-enabled=true, with a device")
 	}

@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -82,14 +83,10 @@ func splitTest(doc *cib.Document, all, args []string) (list []probation, nodes [
 		if len(nodes) > 0 {
 			return nil, nil, admin.Failf("bad-usage", "the resource %s comes after the node %s: name the resources first", id, nodes[len(nodes)-1])
 		}
-		promotable := isPromotable(doc, r)
+		reader := options.At(doc, time.Now())
 		cib.EachResource(&cib.Configuration{Resources: []*cib.Resource{r}}, func(p, _ *cib.Resource) {
-			class := p.Class
-			if template, _, ok := cibcrm.Find(&doc.Config, p.Template); ok && class == "" {
-				class = template.Class
-			}
 			if p.Kind == cib.Primitive {
-				list = append(list, probation{id: p.ID, promotable: promotable, fence: class == "stonith"})
+				list = append(list, probation{id: p.ID, promotable: reader.Promotable(p.ID), fence: cmp.Or(reader.Resource(p.ID), p).Class == "stonith"})
 			}
 		})
 	}
@@ -103,17 +100,6 @@ func splitTest(doc *cib.Document, all, args []string) (list []probation, nodes [
 		return nil, nil, admin.Failf("no-node", "no node is online").Next("look at \"crm status\"")
 	}
 	return list, nodes, nil
-}
-
-// isPromotable reports whether a resource is a promotable clone, or in one.
-func isPromotable(doc *cib.Document, r *cib.Resource) bool {
-	for ok := true; ok && r != nil; {
-		if v, _ := cib.Value(r.Meta, "promotable"); cib.IsTrue(v) {
-			return true
-		}
-		_, r, ok = cibcrm.Find(&doc.Config, r.ID)
-	}
-	return false
 }
 
 // idle makes sure that nothing is active on any of the nodes.

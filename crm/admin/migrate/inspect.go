@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/admin/migrate/corosync"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
@@ -189,13 +190,13 @@ func (f *Findings) properties(doc *cib.Document, nodes int) {
 	switch {
 	case len(sets) > 1 || len(sets) == 1 && len(sets[0].Rules) > 0:
 		f.add(Blocks, where, "delete it", "maintenance-mode is set in several places, or by a rule")
-	case cib.IsTrue(cib.EffectiveProperty(doc, maintenanceMode)):
+	case options.Enabled(doc, time.Now(), maintenanceMode):
 		f.add(Blocks, where, "end the maintenance first", "the cluster is in maintenance, so it is not known what Pacemaker would do")
 	}
-	if nodes == 2 && !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+	if nodes == 2 && !options.Enabled(doc, time.Now(), "fencing-enabled") {
 		f.add(Differs, where, "configure fencing, or add a witness after the move", "without fencing, neither of two nodes continues when the other is lost")
 	}
-	if cib.EffectiveProperty(doc, "no-quorum-policy") == "ignore" {
+	if options.Property(doc, time.Now(), "no-quorum-policy") == "ignore" {
 		f.add(Differs, where, "", "with no-quorum-policy=ignore a node without quorum keeps its services, and starts none")
 	}
 }
@@ -224,16 +225,15 @@ func (f *Findings) resources(c *model.Cluster) {
 // fencingRace warns of a device by which two nodes could switch each other off.
 func (f *Findings) fencingRace(doc *cib.Document, c *model.Cluster) {
 	positive := func(text string) bool { return strings.ContainsAny(text, "123456789") }
-	if !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) || positive(cib.EffectiveProperty(doc, "priority-fencing-delay")) {
+	if !options.Enabled(doc, time.Now(), "fencing-enabled") || positive(options.Property(doc, time.Now(), "priority-fencing-delay")) {
 		return
 	}
-	delayed := false
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+	delayed, reader := false, options.At(doc, time.Now())
+	for _, r := range reader.FenceDevices() {
 		for _, name := range []string{"pcmk_delay_base", "pcmk_delay_max", "delay"} {
-			value, _ := cib.Value(r.Params, name)
-			delayed = delayed || r.Class == agents.ClassFence && positive(value)
+			delayed = delayed || positive(reader.Parameters(r.ID, nil).Text(name))
 		}
-	})
+	}
 	if !delayed && slices.ContainsFunc(c.All, func(r *model.Resource) bool { return r.FenceDevice && !command.ByDisk(r.Type) }) {
 		f.add(Differs, "fencing", "for such a device name the winner, as in pcmk_delay_base=NODE:30s",
 			"when two nodes are cut apart, the leader has a head start of 8 s at first: a slower device can switch both off")

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -379,7 +380,7 @@ func judge(st *command.State, theirs *cib.Document, leader string, now time.Time
 // testFencing refuses a cluster in which Quorate could not fence a node.
 func (m *mover) testFencing(ctx context.Context) error {
 	st := asArmed(m.world.state, m.watchdogs)
-	if !cib.IsTrue(cib.EffectiveProperty(st.Document, "fencing-enabled")) {
+	if !options.Enabled(st.Document, time.Now(), "fencing-enabled") {
 		return nil
 	}
 	result := fencecheck.Run(st, nil, func(device, node, operation string) fencecheck.Answer {

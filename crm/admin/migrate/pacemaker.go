@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // Where the other stack has its files.
@@ -127,7 +128,7 @@ func queryCIB(ctx context.Context) (*liveCIB, error) {
 }
 
 func inMaintenance(doc *cib.Document) bool {
-	return cib.IsTrue(cib.EffectiveProperty(doc, maintenanceMode))
+	return options.Enabled(doc, time.Now(), maintenanceMode)
 }
 
 // version is that of a configuration of Pacemaker. Among its nodes the highest one wins.

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // InspectReport is Cluster.Inspect for the files of a crm_report, as a folder or a tar archive. The history is nil
@@ -100,7 +101,7 @@ func (r *report) take(ctx context.Context, file string, size int64, content io.R
 // inspectSbd judges the settings of sbd, if Pacemaker has found it running.
 func (r *report) inspectSbd() (f Findings) {
 	doc, _ := cib.Import(r.doc)
-	if !cib.IsTrue(cib.EffectiveProperty(doc, "have-watchdog")) {
+	if !options.Enabled(doc, time.Now(), "have-watchdog") {
 		return nil
 	}
 	if r.sbd == nil {

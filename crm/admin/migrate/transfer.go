@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/migrate/corosync"
 	"github.com/quorate/quorate/crm/admin/migrate/steps"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )
@@ -240,7 +241,7 @@ func inspectBack(st *command.State, members []member, nodes []steps.Node) (f Fin
 			f.add(Blocks, where, "set sbd up, and write [watchdog] with sbd = true", "the cluster's fencing relies on watchdogs, and no sbd is to run there")
 		}
 	}
-	if cib.IsTrue(cib.EffectiveProperty(st.Document, maintenanceMode)) {
+	if options.Enabled(st.Document, time.Now(), maintenanceMode) {
 		f.add(Blocks, "cluster properties", "crm maintenance off", "the cluster is in maintenance, which the way back would end")
 	}
 	return f

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -16,7 +17,7 @@ const fenceWait = 60 * time.Second
 // AwaitFencing returns the first attempt to fence a node that is recorded after st, also if it has failed.
 func AwaitFencing(ctx context.Context, cl *client.Client, st *command.State, name string) (*command.FencingRecord, error) {
 	limit := fenceWait
-	if ms, err := cib.ParseInterval(cib.EffectiveProperty(st.Document, "fencing-timeout")); err == nil {
+	if ms, err := cib.ParseInterval(options.Property(st.Document, time.Now(), "fencing-timeout")); err == nil {
 		limit += time.Duration(ms) * time.Millisecond
 	}
 	deadline := time.Now().Add(limit)

@@ -4,61 +4,61 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
-	"github.com/quorate/quorate/crm/cib/meta"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // setMeta makes an order that sets a meta-attribute.
 func setMeta(name, value string) func(context.Context, admin.Cluster, *Request) (*Result, error) {
 	return func(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
-		return editResources(ctx, c, r, func(doc *cib.Document, x *cib.Resource) error {
-			setForAll(doc, x, name, value)
-			return nil
-		})
+		return editResources(ctx, c, r, name, func(*cib.Document, *cib.Resource) (string, error) { return value, nil })
 	}
 }
 
 // setPromotion makes an order that gives a promotable clone a role, which has an older name, too.
 func setPromotion(role, older string) func(context.Context, admin.Cluster, *Request) (*Result, error) {
 	return func(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
-		return editResources(ctx, c, r, func(doc *cib.Document, x *cib.Resource) error {
-			promotable, _ := cib.Value(x.Meta, "promotable")
-			if x.Kind != cib.Bundle && (x.Kind != cib.Clone || !x.LegacyMaster && !cib.IsTrue(promotable)) {
-				return admin.Failf("wrong-kind", "%s is not promotable: only clones with promotable=true are promoted and demoted", x.ID)
+		return editResources(ctx, c, r, "target-role", func(doc *cib.Document, x *cib.Resource) (string, error) {
+			switch {
+			case x.Kind != cib.Bundle && (x.Kind != cib.Clone || !options.At(doc, time.Now()).Promotable(x.ID)):
+				return "", admin.Failf("wrong-kind", "%s is not promotable: only clones with promotable=true are promoted and demoted", x.ID)
+			case hasOlderNames(doc):
+				return older, nil
 			}
-			if hasOlderNames(doc) {
-				setForAll(doc, x, "target-role", older)
-			} else {
-				setForAll(doc, x, "target-role", role)
-			}
-			return nil
+			return role, nil
 		})
 	}
 }
 
-// editResources changes the resources that a request names, all or none.
-func editResources(ctx context.Context, c admin.Cluster, r *Request, edit func(*cib.Document, *cib.Resource) error) (*Result, error) {
+// editResources sets a meta-attribute of the resources that a request names, of all or none.
+func editResources(ctx context.Context, c admin.Cluster, r *Request, name string, valueFor func(*cib.Document, *cib.Resource) (string, error)) (*Result, error) {
 	var scope client.Scope
 	if len(r.Names) == 1 {
 		scope.Resource = r.Names[0]
 	}
 	out := &Result{}
 	return out, c.Change(ctx, r.Message, scope, func(doc *cib.Document) error {
-		out.Resources = nil
+		out.Resources, out.Warnings = nil, nil
 		list, err := carriers(doc, r.Names)
 		if err != nil {
 			return err
 		}
 		for _, x := range list {
 			out.Resources = append(out.Resources, x.ID)
-			if err := edit(doc, x); err != nil {
+			value, err := valueFor(doc, x)
+			if err == nil {
+				err = setForAll(doc, x, name, value)
+			}
+			if err != nil {
 				return err
 			}
+			eachWithin(x, func(x *cib.Resource) { out.caveat(doc, metaOf(x), name, value) })
 		}
 		return nil
 	})
@@ -133,12 +133,27 @@ func eachWithin(r *cib.Resource, f func(x *cib.Resource)) {
 	}
 }
 
-// setForAll sets a meta-attribute of a resource, and removes it from its members, where it would override it.
-func setForAll(doc *cib.Document, r *cib.Resource, name, value string) {
-	for _, m := range r.Members {
-		eachWithin(m, func(x *cib.Resource) { meta.Delete(&doc.Config, x, name) })
+func metaOf(r *cib.Resource) options.Place { return options.Place{Kind: options.Meta, ID: r.ID} }
+
+// caveat warns if a rule will override a value at other times.
+func (r *Result) caveat(doc *cib.Document, p options.Place, name, value string) {
+	if text := options.Caveat(doc, p, name, value); text != "" {
+		r.Warnings = append(r.Warnings, text)
 	}
-	meta.Set(&doc.Config, r, name, value)
+}
+
+// setForAll sets a meta-attribute of a resource and of all resources in it. Members inherit it, unless their template
+// or a shared set overrides it.
+func setForAll(doc *cib.Document, r *cib.Resource, name, value string) error {
+	err := admin.SetOption(doc, metaOf(r), name, value)
+	for _, m := range r.Members {
+		eachWithin(m, func(x *cib.Resource) {
+			if err == nil {
+				err = admin.Overridden(options.Follow(doc, time.Now(), metaOf(x), name, value))
+			}
+		})
+	}
+	return err
 }
 
 // hasOlderNames reports whether a document is for tools that look for the role names of before Pacemaker 3.

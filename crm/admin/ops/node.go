@@ -3,32 +3,64 @@ package ops
 import (
 	"cmp"
 	"context"
-	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
 // setNodeAttribute makes an order that sets a permanent attribute of nodes: of all, or of none where one is not known.
+// It then removes a transient attribute that would override it.
 func setNodeAttribute(name, value string) func(context.Context, admin.Cluster, *Request) (*Result, error) {
 	return func(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
-		var scope client.Scope
-		if len(r.Names) == 1 {
-			scope.Node = r.Names[0]
+		v, names, err := readNodes(ctx, c, r)
+		if err != nil {
+			return nil, err
 		}
-		return &Result{}, c.Change(ctx, r.Message, scope, func(doc *cib.Document) error {
-			for _, node := range r.Names {
-				n, err := admin.FindNode(doc, node)
-				if err != nil {
-					return err
-				}
-				cib.SetValue(&doc.Config, &doc.Config.Enter(n).Attributes, "nodes-"+n.ID, name, value)
+		var overriding []command.Attribute
+		for _, node := range names {
+			transient, set := options.At(v.Document, time.Now()).Transient(node).Get(name)
+			switch {
+			case !set || cib.IsTrue(transient.Text) == cib.IsTrue(value):
+			case v.State == nil:
+				return nil, admin.Failf("overridden", "nothing was changed: %w", &options.OverriddenError{Object: node, By: transient}).
+					Next("crm_attribute --node %s --lifetime reboot --name %s --delete", node, name)
+			default:
+				overriding = append(overriding, command.Attribute{Node: node, Name: name, Delete: true})
 			}
-			return nil
-		})
+		}
+		out, err := setPermanent(ctx, c, r, name, value)
+		if err == nil && len(overriding) > 0 {
+			err = setTransient(ctx, c, overriding)
+		}
+		return out, err
 	}
+}
+
+func setPermanent(ctx context.Context, c admin.Cluster, r *Request, name, value string) (*Result, error) {
+	var scope client.Scope
+	if len(r.Names) == 1 {
+		scope.Node = r.Names[0]
+	}
+	out := &Result{}
+	return out, c.Change(ctx, r.Message, scope, func(doc *cib.Document) error {
+		out.Warnings = nil
+		for _, node := range r.Names {
+			n, err := admin.FindNode(doc, node)
+			if err != nil {
+				return err
+			}
+			place := options.Place{Kind: options.NodeAttributes, ID: doc.Config.Enter(n).Name}
+			if err := admin.SetOption(doc, place, name, value); err != nil {
+				return err
+			}
+			out.caveat(doc, place, name, value)
+		}
+		return nil
+	})
 }
 
 // readNodes returns the cluster, and the configured names of the nodes of a request.
@@ -112,7 +144,7 @@ func fence(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
 
 // Fenceable says why asking for the fencing of a node would have no effect. It returns nil if it has one.
 func Fenceable(st *command.State, name string) error {
-	if !cib.IsTrue(cib.EffectiveProperty(st.Document, "fencing-enabled")) {
+	if !options.Enabled(st.Document, time.Now(), "fencing-enabled") {
 		return admin.Failf("no-fencing", "%s cannot be fenced: fencing is off in this cluster", name).
 			Next("crm configure property fencing-enabled=true, with a device").
 			NextByAPI("apply a definition with fencing-enabled=true and a fence device")
@@ -124,8 +156,7 @@ func Fenceable(st *command.State, name string) error {
 		}
 		return nil
 	}
-	devices := false
-	cib.EachResource(&st.Document.Config, func(r, _ *cib.Resource) { devices = devices || strings.EqualFold(r.Class, "stonith") })
+	devices := len(options.At(st.Document, time.Now()).FenceDevices()) > 0
 	_, watched := command.Watchdog(st, name)
 	if _, relied := command.WatchdogTimeout(st.Document); !devices && (!relied || !watched) {
 		return admin.Failf("no-fencing", "%s cannot be fenced: no fence device is configured", name).

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/meta"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 )
 
@@ -114,11 +115,13 @@ func (s *restarter) prepare(v *admin.View) error {
 			return err
 		}
 	}
+	reader := options.At(v.Document, time.Now())
+	wanted := func(p *model.Resource) bool { return reader.Resource(p.ConfigID) != nil && !reader.Stopped(p.ConfigID) }
 	for _, x := range list {
 		if meta.Restarting(x) {
 			return admin.Failf("wrong-state", "%s is being restarted already", x.ID)
 		}
-		if role, _ := cib.Value(x.Meta, "target-role"); strings.EqualFold(role, "Stopped") {
+		if reader.Stopped(x.ID) && !slices.ContainsFunc(admin.Primitives(m, x.ID), wanted) {
 			return admin.Failf("wrong-state", "%s is stopped by its target-role: start it instead", x.ID)
 		}
 		if err := s.add(m, x.ID); err != nil {
@@ -219,11 +222,13 @@ func (s *restarter) stop(doc *cib.Document) error {
 			return err
 		}
 		eachWithin(r, func(x *cib.Resource) {
-			role, has := cib.Value(x.Meta, "target-role")
-			if (has || x == r) && !strings.EqualFold(role, "Stopped") {
-				s.roles[x.ID] = meta.StopForRestart(&doc.Config, x, s.limit())
+			if now := time.Now(); err == nil && !options.At(doc, now).Stopped(x.ID) {
+				s.roles[x.ID], err = meta.StopForRestart(doc, now, x, s.limit())
 			}
 		})
+		if err != nil {
+			return admin.Overridden(err)
+		}
 	}
 	return nil
 }

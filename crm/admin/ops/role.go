@@ -5,10 +5,12 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 )
 
@@ -17,10 +19,9 @@ func setRole(role string) func(context.Context, admin.Cluster, *Request) (*Resul
 	return func(ctx context.Context, c admin.Cluster, r *Request) (*Result, error) {
 		v, _ := c.Read(ctx) // the change that follows reports errors
 		var edited *cib.Document
-		out, err := editResources(ctx, c, r, func(doc *cib.Document, x *cib.Resource) error {
+		out, err := editResources(ctx, c, r, "target-role", func(doc *cib.Document, _ *cib.Resource) (string, error) {
 			edited = doc
-			setForAll(doc, x, "target-role", role)
-			return nil
+			return role, nil
 		})
 		if err != nil {
 			return out, err
@@ -30,13 +31,13 @@ func setRole(role string) func(context.Context, admin.Cluster, *Request) (*Resul
 			m = foresee(v, func(doc *cib.Document) {
 				for _, id := range out.Resources {
 					if x, err := admin.FindResource(doc, id); err == nil {
-						setForAll(doc, x, "target-role", role)
+						_ = setForAll(doc, x, "target-role", role) // it has succeeded on the cluster
 					}
 				}
 			})
 		}
 		for _, id := range out.Resources {
-			if why := cmp.Or(obstacle(&edited.Config, id, role), clusterObstacle(m, id, role)); why != "" {
+			if why := cmp.Or(obstacle(edited, id, role), clusterObstacle(m, id, role)); why != "" {
 				out.Warnings = append(out.Warnings, fmt.Sprintf("%s does not %s yet: %s", id, r.Order, why))
 			}
 		}
@@ -45,45 +46,28 @@ func setRole(role string) func(context.Context, admin.Cluster, *Request) (*Resul
 }
 
 // obstacle says what in a resource, or in its group or clone, keeps it from getting a role. It is empty if nothing does.
-func obstacle(c *cib.Configuration, id, role string) string {
-	r, group, _ := cibcrm.Find(c, id)
-	if value, owner := inherited(c, r, "maintenance"); cib.IsTrue(value) {
-		return owner + " is in maintenance"
+func obstacle(doc *cib.Document, id, role string) string {
+	reader := options.At(doc, time.Now())
+	meta := reader.Meta(id)
+	if v, _ := meta.Get("maintenance"); cib.IsTrue(v.Text) {
+		return cmp.Or(v.Owner, id) + " is in maintenance"
 	}
-	if value, owner := inherited(c, r, "is-managed"); isFalse(value) {
-		return owner + " is unmanaged"
+	if v, _ := meta.Get("is-managed"); cib.IsFalse(v.Text) {
+		return cmp.Or(v.Owner, id) + " is unmanaged"
 	}
-	if role == "Stopped" || group == nil || group.Kind != cib.Group {
-		return ""
-	}
-	if ordered, _ := cib.Value(group.Meta, "ordered"); isFalse(ordered) {
+	_, group, _ := cibcrm.Find(&doc.Config, id)
+	if role == "Stopped" || group == nil || group.Kind != cib.Group || cib.IsFalse(reader.Meta(group.ID).Text("ordered")) {
 		return ""
 	}
 	for _, before := range group.Members {
-		if before == r {
+		if before.ID == id {
 			break
 		}
-		if value, owner := inherited(c, before, "target-role"); isStopped(value) {
-			return fmt.Sprintf("%s comes before it in the group %s and is stopped; start %s", before.ID, group.ID, owner)
+		if v, _ := reader.Meta(before.ID).Get("target-role"); isStopped(v.Text) {
+			return fmt.Sprintf("%s comes before it in the group %s and is stopped; start %s", before.ID, group.ID, cmp.Or(v.Owner, before.ID))
 		}
 	}
 	return ""
 }
 
-// inherited returns a meta-attribute of a resource, or else of the nearest one that it is in, and the id of the one that has it.
-func inherited(c *cib.Configuration, r *cib.Resource, name string) (value, owner string) {
-	for r != nil {
-		if value, ok := cib.OptionValue(r.Meta, cib.CanonicalMeta, name); ok {
-			return value, r.ID
-		}
-		_, r, _ = cibcrm.Find(c, r.ID)
-	}
-	return "", ""
-}
-
 func isStopped(role string) bool { return strings.EqualFold(role, "Stopped") }
-
-func isFalse(text string) bool {
-	value, err := cib.ParseBool(text)
-	return err == nil && !value
-}

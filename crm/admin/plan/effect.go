@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 )
 
@@ -50,7 +51,7 @@ func fencingTime(v *admin.View, summary []policy.Change, now time.Time) (longest
 		if ch.Verb != "Fence" {
 			continue
 		}
-		ms, _ := cib.ParseInterval(cib.EffectiveProperty(v.Document, "fencing-timeout")) // the configuration was checked
+		ms, _ := cib.ParseInterval(options.Property(v.Document, now, "fencing-timeout")) // the configuration was checked
 		longest.Worst = max(longest.Worst, time.Duration(ms)*time.Millisecond)
 		if v.State == nil {
 			longest.Unrecorded = forecast.Fencing

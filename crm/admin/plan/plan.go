@@ -104,10 +104,10 @@ func (p *Planner) Make(ctx context.Context, base *editor.Snapshot, doc *cib.Docu
 func (p *Planner) problems(ctx context.Context, out *Plan, doc *cib.Document, file string) {
 	base := out.Base.Doc
 	before := make(map[string]bool)
-	for _, x := range verify.Problems(verify.Input{After: base}) {
+	for _, x := range verify.Problems(verify.Input{Now: time.Now(), After: base}) {
 		before[Placed("", x)] = true
 	}
-	for _, x := range verify.Problems(verify.Input{After: doc}) {
+	for _, x := range verify.Problems(verify.Input{Now: time.Now(), After: doc}) {
 		if text := Placed("", x); before[text] {
 			out.Standing = append(out.Standing, text)
 		} else {
@@ -120,7 +120,7 @@ func (p *Planner) problems(ctx context.Context, out *Plan, doc *cib.Document, fi
 			out.Risks = append(out.Risks, Placed(file, x))
 		}
 	}
-	for _, x := range append(verify.Problems(verify.Input{Before: base, After: doc}), ofAgents...) {
+	for _, x := range append(verify.Problems(verify.Input{Now: time.Now(), Before: base, After: doc}), ofAgents...) {
 		if x.Severity == cib.Error {
 			out.Errors = append(out.Errors, Placed(file, x))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -65,17 +66,22 @@ func settingRisks(now, then *cib.Document) []string {
 // risks names what is dangerous in a configuration.
 func risks(base *editor.Snapshot, doc *cib.Document) []string {
 	var out []string
-	if q := cib.EffectiveProperty(doc, "no-quorum-policy"); q == "ignore" {
+	if q := options.Property(doc, time.Now(), "no-quorum-policy"); q == "ignore" {
 		out = append(out, "no-quorum-policy=ignore: a part without quorum continues")
 	}
-	if cib.IsTrue(cib.EffectiveProperty(doc, "maintenance-mode")) {
+	if options.Enabled(doc, time.Now(), "maintenance-mode") {
 		out = append(out, "maintenance-mode is on: nothing is started, stopped or watched")
 	}
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		if v, ok := cib.Value(r.Meta, "is-managed"); ok && !cib.IsTrue(v) {
+	reader := options.At(doc, time.Now())
+	cib.EachResource(&doc.Config, func(r, parent *cib.Resource) {
+		if r = reader.Resource(r.ID); r == nil || r.Kind == cib.Template {
+			return
+		}
+		unmanaged := func(r *cib.Resource) bool { return r != nil && cib.IsFalse(reader.Meta(r.ID).Text("is-managed")) }
+		if unmanaged(r) && !unmanaged(parent) {
 			out = append(out, fmt.Sprintf("%s is not managed: it is not recovered", r.ID))
 		}
-		if r.Kind != cib.Primitive || r.Class == "stonith" || cib.IsConnectionAgent(r.Class, r.Provider, r.Type) || r.Template != "" || r.Operations.IDRef != "" {
+		if r.Kind != cib.Primitive || r.Class == "stonith" || cib.IsConnectionAgent(r.Class, r.Provider, r.Type) {
 			return
 		}
 		if !slices.ContainsFunc(r.Operations.List, func(o cib.Operation) bool { return o.Name == "monitor" }) {
@@ -120,14 +126,13 @@ func ableNodes(base *editor.Snapshot, doc *cib.Document) int {
 	if base.State == nil {
 		return -1
 	}
-	able := 0
+	able, reader := 0, options.At(doc, time.Now())
 	for _, name := range admin.NodeNames(doc) {
 		if r := base.State.Remote(name); r != nil && r.Launcher != "" { // it ends with its host
 			continue
 		}
 		m, n := base.State.Node(name), cmp.Or(doc.Config.Node(name), &cib.Node{})
-		standby, _ := cib.Value(n.Attributes, "standby")
-		if m != nil && m.Online && !n.Witness && !cib.IsTrue(standby) && standby != "on" {
+		if m != nil && m.Online && !n.Witness && !cib.IsTrue(reader.Permanent(name).Text("standby")) {
 			able++
 		}
 	}

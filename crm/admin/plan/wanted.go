@@ -56,11 +56,14 @@ func (p *Planner) AsWritten(ctx context.Context, now *editor.Snapshot, file *cib
 }
 
 // inPresentOrder leaves the objects where they are, and puts new ones last. Statements cannot say the order, since
-// "crm configure show" sorts them; and it matters, since it breaks ties between resources.
+// "crm configure show" sorts them; and it matters, since it breaks ties between resources. Sets of properties and defaults
+// get the order of the file, which decides which value counts.
 func inPresentOrder(now, want *cib.Document) *cib.Document {
 	changes := cib.Diff(now, want)
 	for i := range changes {
-		changes[i].Place, changes[i].After = cib.PlaceKeep, ""
+		if c := &changes[i]; c.Object == nil || c.Object.Set == nil {
+			c.Place, c.After = cib.PlaceKeep, ""
+		}
 	}
 	out, err := cib.Apply(cib.WithoutPositions(now), changes)
 	if err != nil {

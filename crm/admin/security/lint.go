@@ -1,11 +1,11 @@
 package security
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 )
@@ -38,32 +38,25 @@ var lints = []struct {
 }{
 	{"fencing", High, "a node that is lost may still write while another takes over", "crm configure primitive NAME stonith:AGENT ... ; crm configure property fencing-enabled=true", unfenced},
 	{"startup-fencing", High, "a node that was never heard is taken to run nothing", "crm configure property startup-fencing=true", func(f *Facts) []string {
-		return when(!cib.IsTrue(cib.EffectiveProperty(f.State.Document, "startup-fencing")), "startup-fencing is off")
+		return when(!options.Enabled(f.State.Document, f.Now, "startup-fencing"), "startup-fencing is off")
 	}},
 	{"quorum", High, "both parts of a split cluster run the same services", "crm configure property no-quorum-policy=stop", withoutQuorum},
-	{"ignored-stop", High, "a service that did not stop is started elsewhere, too", "crm configure edit RESOURCE ; remove on-fail=ignore", services("failed stops are ignored", func(c *cib.Configuration, r *cib.Resource, _ []cib.AttributeSet) bool {
-		onFail, _ := cib.Value(c.OpDefaults, "on-fail")
-		for _, op := range r.Operations.List {
-			if op.Name == "stop" {
-				onFail = cmp.Or(setting(&op, "on-fail"), onFail)
-			}
-		}
-		return onFail == "ignore"
+	{"ignored-stop", High, "a service that did not stop is started elsewhere, too", "crm configure edit RESOURCE ; remove on-fail=ignore", services("failed stops are ignored", func(reader *options.Reader, r *cib.Resource) bool {
+		return reader.Operation(r.ID, "stop", 0).Text("on-fail") == "ignore"
 	})},
 	{"open-secret", High, "whoever reads the configuration, a backup or a report has these passwords", "crm secret adopt", plainSecrets},
-	{"no-monitor", Medium, "nobody notices when the service dies", "crm configure monitor RESOURCE 10s", services("not monitored", func(_ *cib.Configuration, r *cib.Resource, _ []cib.AttributeSet) bool {
+	{"no-monitor", Medium, "nobody notices when the service dies", "crm configure monitor RESOURCE 10s", services("not monitored", func(reader *options.Reader, r *cib.Resource) bool {
 		return !slices.ContainsFunc(r.Operations.List, func(op cib.Operation) bool {
-			ms, _ := cib.ParseInterval(op.Interval)
-			return op.IDRef != "" || op.Name == "monitor" && ms > 0 && cib.IsTrue(cmp.Or(setting(&op, "enabled"), "true"))
-		}) && r.Operations.IDRef == ""
+			ms := options.Interval(&op)
+			return op.Name == "monitor" && ms > 0 && !cib.IsFalse(reader.Operation(r.ID, op.Name, ms).Text("enabled"))
+		})
 	})},
-	{"unlimited-retries", Medium, "a service that fails on a sick node is restarted there for ever", "crm configure rsc_defaults migration-threshold=3 failure-timeout=10min", services("no migration-threshold", func(_ *cib.Configuration, _ *cib.Resource, meta []cib.AttributeSet) bool {
-		text, _ := cib.Value(meta, "migration-threshold")
-		n, err := strconv.Atoi(text)
+	{"unlimited-retries", Medium, "a service that fails on a sick node is restarted there for ever", "crm configure rsc_defaults migration-threshold=3 failure-timeout=10min", services("no migration-threshold", func(reader *options.Reader, r *cib.Resource) bool {
+		n, err := strconv.Atoi(reader.Meta(r.ID).Text("migration-threshold"))
 		return err != nil || n <= 0 || n >= int(cib.Infinity)
 	})},
 	{"maintenance", Medium, "nothing is recovered", "crm maintenance off", func(f *Facts) []string {
-		return when(cib.IsTrue(cib.EffectiveProperty(f.State.Document, "maintenance-mode")), "the cluster is in maintenance")
+		return when(options.Enabled(f.State.Document, f.Now, "maintenance-mode"), "the cluster is in maintenance")
 	}},
 	{"one-link", Medium, "the loss of one cable or switch cuts a node off, and it is fenced", "crm export site.toml ; add a link under [nodes.NAME] ; crm apply site.toml", links},
 	{"no-power-fencing", Low, "a virtual machine that was paused still writes for a moment when it is resumed: virtual machines need a power fence device", "crm configure primitive NAME stonith:AGENT ... ; with the agent of the hypervisor or cloud", fencedByTimeAlone},
@@ -111,7 +104,7 @@ func fencedByTimeAlone(f *Facts) []string {
 	devices := verify.UsableFenceDevices(doc, f.Now)
 	_, watchdogs := command.WatchdogTimeout(doc)
 	other := slices.ContainsFunc(devices, func(d verify.FenceDevice) bool { return !command.ByDisk(d.Agent.Type) })
-	fences := cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) && (watchdogs || len(devices) > 0)
+	fences := options.Enabled(doc, f.Now, "fencing-enabled") && (watchdogs || len(devices) > 0)
 	return when(fences && !other, "only watchdogs fence, which is not enough if the nodes are virtual machines")
 }
 
@@ -122,34 +115,15 @@ func when(is bool, text string) []string {
 	return nil
 }
 
-// services makes a check of all primitives but fence devices and connections. weak gets each with the operations of its template before its own, and with the
-// meta-attributes that it has or inherits, the nearest first.
-func services(text string, weak func(c *cib.Configuration, r *cib.Resource, meta []cib.AttributeSet) bool) func(*Facts) []string {
+// services makes a check of all primitives but fence devices and connections.
+func services(text string, weak func(reader *options.Reader, r *cib.Resource) bool) func(*Facts) []string {
 	return func(f *Facts) (wrong []string) {
-		c := &f.State.Document.Config
-		byID, parents := map[string]*cib.Resource{}, map[*cib.Resource]*cib.Resource{}
-		cib.EachResource(c, func(r, parent *cib.Resource) { byID[r.ID], parents[r] = r, parent })
-		cib.EachResource(c, func(r, parent *cib.Resource) {
-			whole, meta := *r, r.Meta
-			if t := byID[r.Template]; t != nil {
-				whole.Class, whole.Operations.List, meta = t.Class, slices.Concat(t.Operations.List, r.Operations.List), slices.Concat(meta, t.Meta)
-			}
-			for ; parent != nil; parent = parents[parent] {
-				meta = slices.Concat(meta, parent.Meta)
-			}
-			if r.Kind == cib.Primitive && whole.Class != "stonith" && !cib.IsConnectionAgent(r.Class, r.Provider, r.Type) && weak(c, &whole, slices.Concat(meta, c.ResourceDefaults)) {
+		reader := options.At(f.State.Document, f.Now)
+		for _, r := range reader.Primitives() {
+			if r.Class != "stonith" && !cib.IsConnectionAgent(r.Class, r.Provider, r.Type) && weak(reader, r) {
 				wrong = append(wrong, r.ID+": "+text)
 			}
-		})
+		}
 		return wrong
 	}
-}
-
-// setting returns an attribute or meta-attribute of an operation.
-func setting(op *cib.Operation, name string) string {
-	if at := slices.IndexFunc(op.Extra, func(a cib.Attr) bool { return a.Name == name }); at >= 0 {
-		return op.Extra[at].Value
-	}
-	value, _ := cib.Value(op.Meta, name)
-	return value
 }

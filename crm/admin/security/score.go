@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/audit/due"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"
@@ -170,7 +171,7 @@ func settings(f *Facts) []string { return append(unfenced(f), withoutQuorum(f)..
 
 func unfenced(f *Facts) (wrong []string) {
 	doc := f.State.Document
-	if !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+	if !options.Enabled(doc, f.Now, "fencing-enabled") {
 		wrong = append(wrong, "fencing is off")
 	} else if len(verify.UsableFenceDevices(doc, f.Now)) == 0 {
 		if _, relied := command.WatchdogTimeout(doc); !relied {
@@ -185,7 +186,7 @@ func unfenced(f *Facts) (wrong []string) {
 
 // unfencedRemoteNodes finds the remote nodes that no device knows. Watchdogs and shared disks cannot fence them.
 func unfencedRemoteNodes(doc *cib.Document, now time.Time) (wrong []string) {
-	devices, _ := verify.FenceDevices(doc)
+	devices, _ := verify.FenceDevices(doc, now)
 	usable := verify.UsableFenceDevices(doc, now)
 	devices = slices.DeleteFunc(devices, func(d fencing.Device) bool {
 		return !slices.ContainsFunc(usable, func(u verify.FenceDevice) bool { return u.ID == d.ID && !command.ByDisk(u.Agent.Type) })
@@ -203,7 +204,7 @@ func unfencedRemoteNodes(doc *cib.Document, now time.Time) (wrong []string) {
 }
 
 func withoutQuorum(f *Facts) []string {
-	return when(cib.EffectiveProperty(f.State.Document, "no-quorum-policy") == "ignore", "a part without quorum continues (no-quorum-policy=ignore)")
+	return when(options.Property(f.State.Document, f.Now, "no-quorum-policy") == "ignore", "a part without quorum continues (no-quorum-policy=ignore)")
 }
 
 func audited(f *Facts) (wrong []string) {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/policy/values"
@@ -81,10 +82,11 @@ func Pins(doc *cib.Document, now time.Time) []Pin {
 
 // Addresses returns, by resource, the address under which users reach it.
 func Addresses(doc *cib.Document) map[string]string {
-	addresses := map[string]string{}
+	addresses, reader := map[string]string{}, options.At(doc, time.Now())
 	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
+		parameters := reader.Parameters(r.ID, nil)
 		for _, name := range []string{"ip", "ipv6addr", "address", "listen"} {
-			if value, _ := cib.Value(r.Params, name); value != "" && !cib.IsReference(value) {
+			if value := parameters.Text(name); value != "" && !cib.IsReference(value) {
 				addresses[r.ID] = value
 				return
 			}
@@ -107,35 +109,50 @@ func Describe(v *admin.View, id string, secret func(r *cib.Resource, parameter s
 	}
 	c := decision.Cluster
 	primitives := admin.Primitives(c, id)
-	if config.Kind == cib.Primitive && len(primitives) > 0 && primitives[0].Config != nil {
-		config = primitives[0].Config // with what its template gives it
+	reader := options.At(v.Document, now)
+	config = cmp.Or(reader.Resource(id), config)
+	var attributes map[string]string
+	if len(primitives) == 1 && len(primitives[0].Active) == 1 {
+		attributes = primitives[0].Active[0].Attributes
 	}
 	d := &Description{Text: config.Description, Operations: operations(config), FailCounts: failCounts(c, primitives),
-		Parameters:  settings(config.Params, func(name string) bool { return secret(config, name) }),
-		Meta:        settings(config.Meta, cib.SecretName),
+		Parameters:  settings(reader.Parameters(id, attributes), config.Params, func(name string) bool { return secret(config, name) }),
+		Meta:        settings(reader.Meta(id), config.Meta, cib.SecretName),
 		Constraints: constraints(v.Document, primitives), Graph: dependencies(c, primitives)}
 	return d, nil
 }
 
-func settings(sets []cib.AttributeSet, secret func(name string) bool) []Setting {
+// settings lists the values that count, those of the resource's own sets first and in their order. It also lists those
+// that a rule gives at other times or on other nodes.
+func settings(table *options.Table, own []cib.AttributeSet, secret func(name string) bool) []Setting {
 	list := []Setting{}
-	for i := range sets {
-		for _, p := range sets[i].Pairs {
-			s := Setting{Name: cmp.Or(p.Name, p.IDRef), Value: p.Value}
-			if secret(p.Name) && !cib.IsReference(p.Value) {
-				s.Value = cib.Hidden
-			}
-			if p.IDRef != "" {
-				s.Value = "as in " + p.IDRef
-			}
-			if len(sets[i].Rules) > 0 {
-				s.Name += " (by a rule)"
-			}
+	add := func(name, note, value string) {
+		if secret(name) && !cib.IsReference(value) {
+			value = cib.Hidden
+		}
+		if s := (Setting{Name: name + note, Value: value}); !slices.Contains(list, s) {
 			list = append(list, s)
 		}
-		if ref := sets[i].IDRef; ref != "" {
-			list = append(list, Setting{Name: "as in", Value: ref})
+	}
+	addCounting := func(name string) {
+		switch v, set := table.Get(name); {
+		case !set || v.Set == nil:
+		case v.Ruled():
+			add(v.Name, " (by a rule)", v.Text)
+		default:
+			add(v.Name, "", v.Text)
 		}
+	}
+	for _, set := range own {
+		for _, p := range set.Pairs {
+			addCounting(p.Name)
+			if v, _ := table.Get(p.Name); len(set.Rules) > 0 && v.Pair != p.ID {
+				add(p.Name, " (by a rule, not in effect)", p.Value)
+			}
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(table.Values)) {
+		addCounting(name)
 	}
 	return list
 }

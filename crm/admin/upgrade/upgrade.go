@@ -84,7 +84,7 @@ func (n *Node) judge(st *command.State, leader string) error {
 	if !n.Online {
 		return nil
 	}
-	in := policy.Input{Document: command.PolicyDocument(st, leader), Now: time.Now().UTC(), Quorate: true}
+	in := policy.Input{Document: command.PolicyDocument(st, leader), Now: time.Now(), Quorate: true}
 	in, err := reasons.WhatIf(in, "node "+n.Node+" standby")
 	if err != nil {
 		return err

@@ -45,7 +45,8 @@ var printOrder = []string{"node", "rsc_template", "primitive", "bundle", "group"
 	"alert"}
 
 // Print returns the configuration as statements that Parse reads back. What has no form in the language is
-// printed as an xml statement. Objects are sorted by kind and id, nodes by their numbers.
+// printed as an xml statement. Objects are sorted by kind and id, nodes by their numbers. Sets of properties
+// and defaults keep their order.
 func Print(c *cib.Configuration, o PrintOptions) string {
 	var b strings.Builder
 	for _, it := range Items(c, o) {
@@ -117,6 +118,9 @@ func Items(c *cib.Configuration, o PrintOptions) []Item {
 	slices.SortStableFunc(p.items, func(a, b Item) int {
 		if a.Keyword != b.Keyword {
 			return rank[a.Keyword] - rank[b.Keyword]
+		}
+		if a.Keyword == "property" || a.Keyword == "rsc_defaults" || a.Keyword == "op_defaults" {
+			return 0 // their order decides which value counts
 		}
 		if a.Keyword == "node" {
 			return cmp.Or(strings.Compare(nodeIDs[a.ID], nodeIDs[b.ID]), strings.Compare(a.ID, b.ID))

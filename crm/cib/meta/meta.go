@@ -1,4 +1,4 @@
-// Package meta edits the meta-attributes by which resources are operated. It is pure.
+// Package meta edits the target-role of a resource for a restart. It is pure.
 //
 // A restart stops a resource by its target-role and has to put the earlier role back, also when whoever began it is
 // killed. So it leaves a mark in the id of the attribute, from which the leader can complete it:
@@ -11,6 +11,7 @@
 package meta
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 const targetRole = "target-role"
@@ -31,20 +33,6 @@ var (
 	rolePattern = regexp.MustCompile(`^[A-Za-z]+$`)
 )
 
-// Set sets a meta-attribute of one resource.
-func Set(c *cib.Configuration, r *cib.Resource, name, value string) {
-	cib.SetOption(c, &r.Meta, cib.CanonicalMeta, r.ID+"-meta_attributes", name, value)
-}
-
-// Delete removes a meta-attribute of one resource. A set that becomes empty goes with it, unless something refers to it.
-func Delete(c *cib.Configuration, r *cib.Resource, name string) {
-	for i := len(r.Meta) - 1; i >= 0; i-- {
-		if cib.DeleteOption(r.Meta[i:i+1], cib.CanonicalMeta, name) {
-			dropIfEmpty(c, r, i)
-		}
-	}
-}
-
 func dropIfEmpty(c *cib.Configuration, r *cib.Resource, i int) {
 	if set := &r.Meta[i]; len(set.Pairs)+len(set.Rules) == 0 && len(cib.References(c, set.ID)) == 0 {
 		r.Meta = slices.Delete(r.Meta, i, i+1)
@@ -54,17 +42,17 @@ func dropIfEmpty(c *cib.Configuration, r *cib.Resource, i int) {
 	}
 }
 
-// rolePair returns the target-role of a resource that depends on no rule, and the number of its set. It is nil if there is none.
-func rolePair(r *cib.Resource) (*cib.NVPair, int) {
-	for i := range r.Meta {
-		set := &r.Meta[i]
-		at := slices.IndexFunc(set.Pairs, func(p cib.NVPair) bool { return p.Name == targetRole && p.IDRef == "" })
-		if at >= 0 && len(set.Rules) == 0 {
-			return &set.Pairs[at], i
+// markedPair returns the target-role of a resource that has the mark of a restart. It is nil if there is none.
+func markedPair(r *cib.Resource) *cib.NVPair {
+	for _, set := range r.Meta {
+		if at := slices.IndexFunc(set.Pairs, isMarked); at >= 0 {
+			return &set.Pairs[at]
 		}
 	}
-	return nil, 0
+	return nil
 }
+
+func isMarked(p cib.NVPair) bool { return p.Name == targetRole && markPattern.MatchString(p.ID) }
 
 // Restart is what the mark of a restart says.
 type Restart struct {
@@ -78,14 +66,11 @@ type Restart struct {
 
 // RestartOf returns the mark of a restart, if the resource has one.
 func RestartOf(r *cib.Resource) (mark Restart, ok bool) {
-	p, _ := rolePair(r)
+	p := markedPair(r)
 	if p == nil {
 		return mark, false
 	}
 	parts := markPattern.FindStringSubmatch(p.ID)
-	if parts == nil {
-		return mark, false
-	}
 	seconds, _ := strconv.Atoi(parts[2]) // the pattern admits nine digits
 	return Restart{Role: parts[3], Limit: time.Duration(seconds) * time.Second, Overruled: p.Value != stoppedForRestart}, true
 }
@@ -96,41 +81,54 @@ func Restarting(r *cib.Resource) bool {
 	return ok && !mark.Overruled
 }
 
-// StopForRestart sets the target-role of a restart, and returns the earlier one for Resume.
-func StopForRestart(c *cib.Configuration, r *cib.Resource, limit time.Duration) (role string) {
+// StopForRestart sets the target-role of a restart, and returns the earlier one for Resume. It changes the value that
+// counts, also in a set with a rule, since Resume puts it back.
+func StopForRestart(doc *cib.Document, now time.Time, r *cib.Resource, limit time.Duration) (role string, err error) {
 	Unmark(r)
-	if p, _ := rolePair(r); p != nil && rolePattern.MatchString(p.Value) {
+	place := options.Place{Kind: options.Meta, ID: r.ID}
+	p := options.Winner(doc, now, place, targetRole)
+	if p == nil {
+		if err := options.Set(doc, now, place, targetRole, stoppedForRestart); err != nil {
+			return "", err
+		}
+		if p = options.Winner(doc, now, place, targetRole); p == nil {
+			return "", fmt.Errorf("the target-role of %s is shared with another resource", r.ID)
+		}
+	} else if rolePattern.MatchString(p.Value) {
 		role = p.Value
 	}
-	Set(c, r, targetRole, stoppedForRestart)
-	if p, _ := rolePair(r); p.ID != "" && len(cib.References(c, p.ID)) == 0 {
-		const most = 999_999_999
-		p.ID += fmt.Sprintf(".restart-%d-%s", min(max(limit, 0)/time.Second, most), role)
-	}
-	return role
+	const most = 999_999_999
+	p.Value = stoppedForRestart
+	p.ID = fmt.Sprintf("%s.restart-%d-%s", cmp.Or(p.ID, r.ID+"-"+targetRole), min(max(limit, 0)/time.Second, most), role)
+	return role, nil
 }
 
 // Resume puts back the role that StopForRestart returned. It changes nothing if somebody has set another one since.
 func Resume(c *cib.Configuration, r *cib.Resource, role string) {
-	if p, _ := rolePair(r); p == nil || p.Value != stoppedForRestart {
+	if !Restarting(r) {
 		return
+	}
+	for i := range slices.Backward(r.Meta) {
+		set := &r.Meta[i]
+		// The marked pair is not the only one if a client of an earlier release has stopped the resource.
+		at := slices.IndexFunc(set.Pairs, func(p cib.NVPair) bool {
+			return p.Name == targetRole && p.Value == stoppedForRestart && (isMarked(p) || len(set.Rules) == 0)
+		})
+		switch {
+		case at < 0:
+		case role != "":
+			set.Pairs[at].Value = role
+		default:
+			set.Pairs = slices.Delete(set.Pairs, at, at+1)
+			dropIfEmpty(c, r, i)
+		}
 	}
 	Unmark(r)
-	if role != "" {
-		Set(c, r, targetRole, role)
-		return
-	}
-	for p, i := rolePair(r); p != nil; p, i = rolePair(r) {
-		if !cib.DeleteValue(r.Meta[i:i+1], targetRole) {
-			return
-		}
-		dropIfEmpty(c, r, i)
-	}
 }
 
 // Unmark removes the mark of a restart, and leaves the role as it is.
 func Unmark(r *cib.Resource) {
-	if p, _ := rolePair(r); p != nil {
+	if p := markedPair(r); p != nil {
 		p.ID = markPattern.ReplaceAllString(p.ID, "$1")
 	}
 }

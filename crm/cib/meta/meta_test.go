@@ -11,7 +11,7 @@ func web(role string) (*cib.Document, *cib.Resource) {
 	r := &cib.Resource{Kind: cib.Primitive, ID: "web", Class: "ocf", Provider: "test", Type: "Dummy"}
 	doc := &cib.Document{Config: cib.Configuration{Resources: []*cib.Resource{r}}}
 	if role != "" {
-		Set(&doc.Config, r, targetRole, role)
+		cib.SetValue(&doc.Config, &r.Meta, "web-meta_attributes", targetRole, role)
 	}
 	return doc, r
 }
@@ -22,7 +22,7 @@ func TestResume_FromTheMark(t *testing.T) {
 	for _, role := range []string{"", "Started", "Unpromoted"} {
 		doc, r := web(role)
 		before := doc.Clone()
-		StopForRestart(&doc.Config, r, time.Minute)
+		stop(t, doc, r)
 		if problems := cib.Check(doc); cib.HasErrors(problems) {
 			t.Errorf("%q: %v", role, problems)
 		}
@@ -41,8 +41,8 @@ func TestResume_FromTheMark(t *testing.T) {
 func TestResume_KeepsALaterStop(t *testing.T) {
 	t.Parallel()
 	doc, r := web("Started")
-	role := StopForRestart(&doc.Config, r, time.Minute)
-	Set(&doc.Config, r, targetRole, "Stopped")
+	role := stop(t, doc, r)
+	cib.SetValue(&doc.Config, &r.Meta, "web-meta_attributes", targetRole, "Stopped")
 	Resume(&doc.Config, r, role)
 	if got, _ := cib.Value(r.Meta, targetRole); got != "Stopped" || Restarting(r) {
 		t.Errorf("target-role = %q, restarting = %v", got, Restarting(r))
@@ -56,13 +56,11 @@ func TestRestarting_NotByTheSpellingAlone(t *testing.T) {
 	}
 }
 
-func TestDelete_KeepsASetThatIsReferredTo(t *testing.T) {
-	t.Parallel()
-	doc, r := web("Started")
-	other := &cib.Resource{Kind: cib.Primitive, ID: "db", Meta: []cib.AttributeSet{{IDRef: r.Meta[0].ID}}}
-	doc.Config.Resources = append(doc.Config.Resources, other)
-	Delete(&doc.Config, r, targetRole)
-	if len(r.Meta) != 1 || len(r.Meta[0].Pairs) != 0 {
-		t.Errorf("left are %+v", r.Meta)
+func stop(t *testing.T, doc *cib.Document, r *cib.Resource) string {
+	t.Helper()
+	role, err := StopForRestart(doc, time.Time{}, r, time.Minute)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return role
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -210,11 +211,9 @@ func wants(s *cib.AlertSelect, e Event) bool {
 }
 
 func call(a *cib.Alert, r *cib.AlertRecipient, e Event, sequence uint64, version string) Call {
+	metas, parameters := options.Alert(a, r, e.Time)
 	meta := func(name, otherwise string) string {
-		if v, ok := cib.Value(r.Meta, name); ok {
-			return v
-		}
-		if v, ok := cib.Value(a.Meta, name); ok {
+		if v, ok := metas.Lookup(name); ok {
 			return v
 		}
 		return otherwise
@@ -225,16 +224,8 @@ func call(a *cib.Alert, r *cib.AlertRecipient, e Event, sequence uint64, version
 			timeout = time.Duration(ms) * time.Millisecond
 		}
 	}
-	env := map[string]string{}
-	for _, sets := range [][]cib.AttributeSet{a.Params, r.Params} { // those of the recipient win
-		for _, set := range sets {
-			for _, p := range set.Pairs {
-				if !loader(p.Name) {
-					env[p.Name] = p.Value
-				}
-			}
-		}
-	}
+	env := parameters.Values
+	maps.DeleteFunc(env, func(name, _ string) bool { return loader(name) })
 	vars := maps.Clone(e.Vars)
 	if vars == nil {
 		vars = map[string]string{}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/crm/acl"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -137,8 +138,8 @@ func (w *Write) applyTo(s *command.State) (*command.State, error) {
 	*node = *cib.Object{Node: node}.Clone().Node
 	if w.Change.Delete {
 		cib.DeleteOption(node.Attributes, nil, w.Change.Name)
-	} else {
-		cib.SetValue(&doc.Config, &node.Attributes, "nodes-"+node.ID, w.Change.Name, w.Change.Value)
+	} else if err := options.Set(&doc, s.Now(), options.Place{Kind: options.NodeAttributes, ID: node.Name}, w.Change.Name, w.Change.Value); err != nil {
+		return nil, err
 	}
 	return &next, nil
 }

@@ -42,7 +42,7 @@ func (p *pass) stillSending(a *transition.Action) *verdict {
 // lostMigrations are the operations that stillSending is about.
 func (s *situation) lostMigrations() (list []command.Pending) {
 	for i := range s.state.Pending {
-		if p := &s.state.Pending[i]; p.Task == "migrate_to" && !s.awaited(*p) && cib.IsTrue(cib.EffectiveProperty(s.state.Document, "fencing-enabled")) {
+		if p := &s.state.Pending[i]; p.Task == "migrate_to" && !s.awaited(*p) && cib.IsTrue(s.state.Property("fencing-enabled")) {
 			list = append(list, *p)
 		}
 	}

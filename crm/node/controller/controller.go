@@ -79,7 +79,7 @@ func (l *Leader) SetView(view []NodeView) { l.view = view }
 // Applied tells that entries were applied: the new state and their outcomes in order.
 func (l *Leader) Applied(s *command.State, outcomes []command.Outcome) {
 	if l.state == nil || s.Revision != l.state.Revision {
-		l.limits = limitsOf(s.Document)
+		l.limits = limitsOf(s.Document, s.Now())
 	}
 	l.state = s
 	l.dispatcher.window.apply(s, outcomes)
@@ -222,6 +222,9 @@ func (l *Leader) propose(wall time.Time, entries ...*command.Entry) {
 	for _, e := range entries {
 		if e != nil {
 			e.Origin, e.Actor, e.Time = l.cfg.Node, "cluster", wall.UnixMilli()
+			if e.Dispatch != nil && l.state.Feature >= command.Level5 {
+				_, e.Dispatch.Zone = wall.Zone()
+			}
 			l.out = append(l.out, e)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/rule"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -219,8 +220,10 @@ func (d *decisions) answered(a *Answer, number uint64, now time.Duration) (count
 	if at := a.Decision.Graph.RecheckBy; at != 0 {
 		d.recheckAt = time.Unix(max(at, q.Now.Unix()+1), 0)
 	}
-	if at := q.Now.Add(d.limits.recheck); d.limits.recheck > 0 && (d.recheckAt.IsZero() || at.Before(d.recheckAt)) {
-		d.recheckAt = at
+	d.recheckAt = rule.Earliest(d.recheckAt, a.Decision.SpecChange)
+	d.limits = limitsOf(d.state.Document, q.Now) // a rule may have changed them
+	if d.limits.recheck > 0 {
+		d.recheckAt = rule.Earliest(d.recheckAt, q.Now.Add(d.limits.recheck))
 	}
 	return true
 }

@@ -88,7 +88,7 @@ func (f *fencingRetries) tick(now time.Duration, s *command.State) {
 			f.after = map[string]time.Duration{}
 		}
 		pause := fencingPause
-		if max(f.count[target], len(s.FencingFailures(target))) >= maxFencingAttempts(s.Document) {
+		if max(f.count[target], len(s.FencingFailures(target))) >= maxFencingAttempts(s) {
 			pause = fencingLongPause
 		}
 		f.after[target] = now + pause
@@ -96,8 +96,8 @@ func (f *fencingRetries) tick(now time.Duration, s *command.State) {
 	f.failed = nil
 }
 
-func maxFencingAttempts(doc *cib.Document) int {
-	if n, err := cib.ParseScore(cib.EffectiveProperty(doc, "fencing-max-attempts")); err == nil && n > 0 {
+func maxFencingAttempts(s *command.State) int {
+	if n, err := cib.ParseScore(s.Property("fencing-max-attempts")); err == nil && n > 0 {
 		return int(n)
 	}
 	return 10

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
@@ -24,16 +25,16 @@ type limits struct {
 	shutdown time.Duration // after which a node that is still leaving is fenced, shutdown-escalation; 0 = never
 }
 
-func limitsOf(doc *cib.Document) limits {
+func limitsOf(doc *cib.Document, now time.Time) limits {
 	count := func(name string) int {
-		n, err := cib.ParseInteger(cib.EffectiveProperty(doc, name))
+		n, err := cib.ParseInteger(options.Property(doc, now, name))
 		if err != nil {
 			return 0
 		}
 		return int(max(0, min(n, command.MaxPending)))
 	}
 	span := func(name string) time.Duration {
-		ms, err := cib.ParseInterval(cib.EffectiveProperty(doc, name))
+		ms, err := cib.ParseInterval(options.Property(doc, now, name))
 		if err != nil {
 			return 0
 		}
@@ -41,10 +42,10 @@ func limitsOf(doc *cib.Document) limits {
 		return time.Duration(max(0, min(ms, most))) * time.Millisecond
 	}
 	m := limits{
-		batch: count("batch-limit"), node: count("node-action-limit"), migrations: count("migration-limit"), load: loadThreshold(doc) > 0,
+		batch: count("batch-limit"), node: count("node-action-limit"), migrations: count("migration-limit"), load: loadThreshold(doc, now) > 0,
 		deadtime: span("dc-deadtime"), recheck: span("cluster-recheck-interval"), delay: span("transition-delay"),
 	}
-	if cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+	if options.Enabled(doc, now, "fencing-enabled") {
 		m.shutdown = span("shutdown-escalation")
 	}
 	return m
@@ -117,6 +118,6 @@ func (p *pass) limited(a *transition.Action) *verdict {
 	if text == "" {
 		return nil
 	}
-	value := cib.EffectiveProperty(p.state.Document, property)
+	value := p.state.Property(property)
 	return wait(text).endedBy("an operation has ended (property " + property + "=" + strconv.Quote(value) + ")")
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/policy"
+	"github.com/quorate/quorate/crm/rule"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
@@ -90,7 +92,7 @@ func TestLeader_LoadThreshold(t *testing.T) {
 	b := newBench(t, "n1", "n2")
 	b.property("load-threshold", "80%")
 	b.settle() // the nodes join
-	b.apply(LoadReport(b.s.Document, "n1", 3))
+	b.apply(LoadReport(b.s.Document, b.s.Now(), "n1", 3))
 	b.graph = graph(op(1, "a_start_0 n1"), op(2, "b_start_0 n1"), op(3, "c_stop_0 n1"), op(4, "d_start_0 n2"), op(5, "e_start_0 n2"))
 	b.now = time.Second
 	b.expect("at first", b.settle(), "a_start_0 n1", "c_stop_0 n1", "d_start_0 n2", "e_start_0 n2")
@@ -113,7 +115,7 @@ func TestLoadReport(t *testing.T) {
 	}{{"0%", 50, 0}, {"80%", 0.79, 0}, {"80%", 0.81, 4}, {"80%", 0.75, 4}, {"80%", 1.15, 4}, {"80%", 1.7, 1}, {"80%", 1.5, 1}, {"80%", 1.3, 2},
 		{"80%", 0.7, 0}, {"80%", 9, 1}, {"0%", 9, 0}} {
 		b.property("load-threshold", c.threshold)
-		e := LoadReport(b.s.Document, "n1", c.load)
+		e := LoadReport(b.s.Document, b.s.Now(), "n1", c.load)
 		if e != nil {
 			b.apply(e)
 		}
@@ -121,5 +123,28 @@ func TestLoadReport(t *testing.T) {
 			t.Fatalf("load %v with threshold %s and limit %d: limit %d by entry %v, want %d", c.load, c.threshold, had, got, e, c.want)
 		}
 		had = c.want
+	}
+}
+
+// A rule with a date_spec wakes the leader, and the limits that it sets count from then on.
+func TestLeader_WakesForDateSpec(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "n1")
+	b.decide = policy.Decide
+	b.wall = time.Date(2030, 1, 1, 8, 59, 0, 0, time.UTC)
+	hours := rule.Condition{Date: &rule.DateExpression{ID: "when", Operation: "date_spec", Spec: &rule.DateSpec{ID: "hours", Hours: "9"}}}
+	set := cib.AttributeSet{ID: "window", Rules: []rule.Rule{{ID: "rule", Conditions: []rule.Condition{hours}}},
+		Pairs: []cib.NVPair{{ID: "pair", Name: "cluster-recheck-interval", Value: "7min"}}}
+	change := cib.Change{Kind: cib.KindProperties, ID: set.ID, Object: &cib.Object{Set: &set}}
+	if out := b.apply(&command.Entry{Kind: command.KindConfig, Config: &command.Config{Force: true, Changes: []cib.Change{change}}}); out.Err != nil {
+		t.Fatal(out.Err)
+	}
+	for _, wait := range []time.Duration{time.Minute, 7 * time.Minute} {
+		b.now += time.Minute
+		b.settle()
+		if at := b.l.Deadline(); !at.Equal(b.wall.Add(wait)) {
+			t.Fatalf("at %v it looks again at %v, want after %v", b.wall, at, wait)
+		}
+		b.wall = b.wall.Add(wait)
 	}
 }

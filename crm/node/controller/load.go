@@ -3,8 +3,10 @@ package controller
 import (
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -22,14 +24,14 @@ var loadSteps = [...]struct {
 const loadRelief = 0.9
 
 // loadThreshold is the property load-threshold as a load per processor; 0 = the load is not looked at.
-func loadThreshold(doc *cib.Document) float64 {
-	percent, _ := strconv.ParseFloat(strings.TrimSuffix(cib.EffectiveProperty(doc, "load-threshold"), "%"), 64) // the value was checked
+func loadThreshold(doc *cib.Document, now time.Time) float64 {
+	percent, _ := strconv.ParseFloat(strings.TrimSuffix(options.Property(doc, now, "load-threshold"), "%"), 64) // the value was checked
 	return percent / 100
 }
 
 // LoadReport returns the entry by which a node with that load per processor changes its limit; nil = the limit stays.
-func LoadReport(doc *cib.Document, node string, load float64) *command.Entry {
-	threshold, has, want := loadThreshold(doc), loadLimit(doc, node), 0
+func LoadReport(doc *cib.Document, now time.Time, node string, load float64) *command.Entry {
+	threshold, has, want := loadThreshold(doc, now), loadLimit(doc, node), 0
 	for _, step := range loadSteps {
 		from := step.times * threshold
 		if has != 0 && has <= step.operations {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -528,7 +529,7 @@ func (m *Member) Tick(now time.Duration, wall time.Time, free bool) {
 	m.soloLast, m.soloNext, m.quiet = now, now+doubling(m.soloFailures+1, soloInterval, longestPause), false
 	m.calls = max(m.calls, m.newestCall())
 	m.keeps = m.Keeps(now)
-	m.asked = &Question{State: m.arrivals.forget(m.onlyOwn(m.withOutbox().WithoutExpiredTickets(wall)), m.cfg.Node, now), Now: wall}
+	m.asked = &Question{State: m.arrivals.forget(m.onlyOwn(m.withOutbox().WithoutExpiredTickets(wall), wall), m.cfg.Node, now), Now: wall}
 	m.question = m.asked
 }
 
@@ -594,8 +595,8 @@ func runs(c *model.Cluster, node string) bool {
 // onlyOwn is the state without what other nodes run and without fencing, if all has to stop without quorum or since the node leaves. Nobody can wait
 // for the stop that an order puts before one here when it is on a node that is lost, and cannot be fenced. Nor can this node
 // be fenced for a stop that failed; with fencing the policy would leave the rest to that.
-func (m *Member) onlyOwn(s *command.State) *command.State {
-	if cib.EffectiveProperty(s.Document, "no-quorum-policy") != "stop" && !m.leaving {
+func (m *Member) onlyOwn(s *command.State, wall time.Time) *command.State {
+	if options.Property(s.Document, wall, "no-quorum-policy") != "stop" && !m.leaving {
 		return s
 	}
 	n := *s

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -92,11 +93,6 @@ func (m *Member) mayNotify(resource string) bool {
 	if h := st.Resource(resource); self == nil || self.Incarnation != m.cfg.Incarnation || h == nil || !h.Active() {
 		return false
 	}
-	sets := st.Attributes
-	if c := m.state.Document.Config.Node(m.cfg.Node); c != nil {
-		sets = slices.Concat(sets, c.Attributes)
-	}
-	maintenance, _ := cib.Value(sets, "maintenance")
-	return !cib.IsTrue(maintenance) &&
+	return !cib.IsTrue(options.At(m.state.Document, m.state.Now()).Node(m.cfg.Node).Text("maintenance")) &&
 		!slices.ContainsFunc(m.ownOperations(), func(p *command.Pending) bool { return p.Resource == resource && p.Task == "stop" })
 }

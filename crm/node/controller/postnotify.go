@@ -209,7 +209,7 @@ func operationsEnded(s *command.State, n *command.Notification, roles roles) boo
 			return false // the fencing has failed so far
 		}
 	}
-	fencing := cib.IsTrue(cib.EffectiveProperty(s.Document, "fencing-enabled"))
+	fencing := cib.IsTrue(s.Property("fencing-enabled"))
 	return !slices.ContainsFunc(s.Pending, func(p command.Pending) bool {
 		if p.Task == "stonith" {
 			return p.Target == n.Fenced

@@ -97,7 +97,7 @@ func Document(s *command.State, leader string) *cib.Document {
 	}
 	doc := command.PolicyDocument(s, leader)
 	if leader != "" {
-		doc = fenceLeaving(doc)
+		doc = fenceLeaving(doc, s.Now())
 	}
 	return doc
 }

@@ -29,10 +29,12 @@ func TestRestarts(t *testing.T) {
 		s := command.New()
 		s.Feature, s.Revision = command.Level2, 7
 		s.Document = &cib.Document{Config: cib.Configuration{Resources: []*cib.Resource{{Kind: cib.Group, ID: "g", Members: []*cib.Resource{member}}}}}
-		meta.Set(&s.Document.Config, member, "target-role", "Started")
-		meta.StopForRestart(&s.Document.Config, member, 5*time.Minute)
+		cib.SetValue(&s.Document.Config, &member.Meta, member.ID+"-meta_attributes", "target-role", "Started")
+		if _, err := meta.StopForRestart(s.Document, s.Now(), member, 5*time.Minute); err != nil {
+			t.Fatal(err)
+		}
 		if row.later != "" {
-			meta.Set(&s.Document.Config, member, "target-role", row.later)
+			cib.SetValue(&s.Document.Config, &member.Meta, member.ID+"-meta_attributes", "target-role", row.later)
 		}
 		var r restarts
 		var e *command.Entry

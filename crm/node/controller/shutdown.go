@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/unpack"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -101,10 +102,10 @@ func fencingAsked(st *cib.NodeState) bool {
 
 // fenceLeaving lets a request for fencing win over a shutdown. The policy waits for a node that shuts down whatever is asked
 // (docs/policy/state.md 3), so one that hangs in a stop could not be fenced.
-func fenceLeaving(doc *cib.Document) *cib.Document {
+func fenceLeaving(doc *cib.Document, now time.Time) *cib.Document {
 	for i := range doc.Status.Nodes {
 		st := &doc.Status.Nodes[i]
-		if _, leaves := cib.Value(st.Attributes, "shutdown"); leaves && fencingAsked(st) && cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")) {
+		if _, leaves := cib.Value(st.Attributes, "shutdown"); leaves && fencingAsked(st) && options.Enabled(doc, now, "fencing-enabled") {
 			ed := cib.NewEditor(doc)
 			ed.DeleteTransient(ed.Node(st.Name, st.ID), "shutdown")
 			doc = ed.Document()

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/fencing"
 )
@@ -29,7 +28,7 @@ const (
 //
 // Leave shared disks out of devices: a message there has its effect within a second, however long its agent waits.
 func HeadStart(s *command.State, devices []fencing.Device, racing func(device string) bool) time.Duration {
-	if span(cib.EffectiveProperty(s.Document, "priority-fencing-delay")) > 0 {
+	if span(s.Property("priority-fencing-delay")) > 0 {
 		return LeastHeadStart
 	}
 	wait := LeastHeadStart

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/membership"
 )
@@ -35,7 +36,7 @@ func derived(budget time.Duration) settings {
 
 // BudgetOf is the property recovery-budget; 0 = it is not set.
 func BudgetOf(doc *cib.Document) time.Duration {
-	return span(cib.EffectiveProperty(doc, "recovery-budget"))
+	return span(options.Fixed(doc, "recovery-budget"))
 }
 
 func span(text string) time.Duration {
@@ -79,15 +80,15 @@ type Part struct {
 }
 
 // Spent lists what of a recovery budget is spent before the fence device and the agents get any of it.
-func Spent(doc *cib.Document) (parts []Part) {
+func Spent(doc *cib.Document, now time.Time) (parts []Part) {
 	t, _, _ := Of(doc)
 	parts = append(parts, Part{fmt.Sprintf("detection at worst (2 × dead-after %v + heartbeat %v)", t.Dead, t.Interval), 2*t.Dead + t.Interval})
 	for _, name := range []string{"priority-fencing-delay", "transition-delay"} {
-		if d := span(cib.EffectiveProperty(doc, name)); d > 0 {
+		if d := span(options.Property(doc, now, name)); d > 0 {
 			parts = append(parts, Part{name, d})
 		}
 	}
-	devices, _ := verify.FenceDevices(doc)
+	devices, _ := verify.FenceDevices(doc, now)
 	longest := Part{}
 	for i := range devices {
 		d := &devices[i]
@@ -116,7 +117,7 @@ func Sum(parts []Part) (sum time.Duration, text string) {
 }
 
 // Contradictions names timings of a configuration that cannot work together, with the sum.
-func Contradictions(doc *cib.Document) (list []string) {
+func Contradictions(doc *cib.Document, now time.Time) (list []string) {
 	t, quorum, err := Of(doc)
 	if err != nil {
 		list = append(list, fmt.Sprintf("%v; the nodes go by the profile instead", err))
@@ -129,7 +130,7 @@ func Contradictions(doc *cib.Document) (list []string) {
 	if budget > 0 && budget < leastBudget {
 		return append(list, fmt.Sprintf("recovery-budget %v is less than %v, with which the detection would take live nodes for dead", budget, leastBudget))
 	}
-	if sum, text := Sum(Spent(doc)); budget > 0 && sum >= budget {
+	if sum, text := Sum(Spent(doc, now)); budget > 0 && sum >= budget {
 		list = append(list, fmt.Sprintf("recovery-budget %v is spent before a fence device is asked: %s", budget, text))
 	}
 	return list

@@ -54,7 +54,7 @@ func TestContradictions(t *testing.T) {
 		{document(cib.TimingSettings{DeadAfter: "3s"}, "recovery-budget", "5s"), "recovery-budget 5s is spent"},
 		{document(cib.TimingSettings{QuorumTimeout: "1s"}), "quorum-timeout 1s is less than dead-after 1.5s + heartbeat 100ms = 1.6s"},
 	} {
-		if got := strings.Join(Contradictions(c.doc), "\n"); c.want == "" && got != "" || !strings.Contains(got, c.want) {
+		if got := strings.Join(Contradictions(c.doc, time.Time{}), "\n"); c.want == "" && got != "" || !strings.Contains(got, c.want) {
 			t.Errorf("Contradictions() = %q, want %q", got, c.want)
 		}
 	}

@@ -351,23 +351,8 @@ func (w *whatIf) quorum(words []string) error {
 	return nil
 }
 
-// setPair gives name the value in every set that has it and, if none has, in the first set without a rule.
+// setPair gives a name a value in a new set, which precedes all others.
 func setPair(sets []cib.AttributeSet, id, name, value string) []cib.AttributeSet {
-	found := false
-	for i := range sets {
-		for j := range sets[i].Pairs {
-			if p := &sets[i].Pairs[j]; p.Name == name {
-				p.Value, p.NoValue, p.IDRef, found = value, false, "", true
-			}
-		}
-	}
-	if found {
-		return sets
-	}
-	pair := cib.NVPair{ID: id + "-" + name, Name: name, Value: value}
-	if i := slices.IndexFunc(sets, func(s cib.AttributeSet) bool { return s.IDRef == "" && len(s.Rules) == 0 }); i >= 0 {
-		sets[i].Pairs = append(sets[i].Pairs, pair)
-		return sets
-	}
-	return append(sets, cib.AttributeSet{ID: id, Pairs: []cib.NVPair{pair}})
+	id = fmt.Sprintf("%s-%d", id, len(sets))
+	return append(sets, cib.AttributeSet{ID: id, Score: "INFINITY", Pairs: []cib.NVPair{{ID: id + "-" + name, Name: name, Value: value}}})
 }

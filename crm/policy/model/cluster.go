@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/rule"
 )
 
 // New returns an empty working state for doc at the effective time now.
@@ -120,6 +121,12 @@ func (c *Cluster) ByIndex() []*Node {
 
 // NodeCount is the number of nodes, which bounds Node.Index.
 func (c *Cluster) NodeCount() int { return len(c.Nodes) }
+
+// RuleChanges notes when the result of a rule changes.
+func (c *Cluster) RuleChanges(result *rule.Result) {
+	c.Recheck(result.Recheck)
+	c.SpecChange = rule.Earliest(c.SpecChange, result.SpecChange)
+}
 
 // Recheck notes that the decision may differ at t; the earliest time stays.
 func (c *Cluster) Recheck(t time.Time) {

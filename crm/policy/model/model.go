@@ -73,6 +73,8 @@ type Cluster struct {
 
 	// RecheckBy is the earliest future second at which the decision could differ; zero = none.
 	RecheckBy time.Time
+	// SpecChange is the same for rules with a date_spec. It is kept apart because Pacemaker's graphs do not show it.
+	SpecChange time.Time
 
 	Messages []Message   // configuration errors and warnings met on the way, in order
 	Scores   []ScoreLine // score output in order of events (docs/policy/placement.md 16); filled when Trace is set

@@ -249,9 +249,7 @@ func (u *unpacker) locateByRule(con *cib.Constraint, l *model.Location, r *rule.
 	noted := false
 	for _, node = range c.Nodes {
 		res := rule.Evaluate(r, in)
-		if !res.Recheck.IsZero() {
-			c.Recheck(res.Recheck)
-		}
+		c.RuleChanges(&res)
 		if !noted && len(res.Problems) > 0 {
 			noted = true
 			for _, p := range res.Problems {

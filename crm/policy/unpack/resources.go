@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/policy/values"
 )
@@ -115,40 +116,12 @@ func (u *unpacker) withTemplate(cfg *cib.Resource) (*cib.Resource, error) {
 	if t == nil {
 		return nil, fmt.Errorf("resource %q uses the template %q, which does not exist", cfg.ID, cfg.Template)
 	}
-	x := *cfg
-	x.Class, x.Provider, x.Type = t.Class, t.Provider, t.Type
-	if x.Description == "" {
-		x.Description = t.Description
-	}
-	x.Params = append(slices.Clone(t.Params), cfg.Params...)
-	x.Meta = append(slices.Clone(t.Meta), cfg.Meta...)
-	x.Utilization = append(slices.Clone(t.Utilization), cfg.Utilization...)
-	x.Operations.List = slices.Clone(cfg.Operations.List)
-	for i := range t.Operations.List {
-		op := &t.Operations.List[i]
-		own := slices.ContainsFunc(cfg.Operations.List, func(o cib.Operation) bool {
-			return o.Name == op.Name && opRoleClass(&o) == opRoleClass(op)
-		})
-		if !own {
-			x.Operations.List = append(x.Operations.List, *op)
-		}
-	}
-	u.expanded[cfg] = &x
+	x := options.WithTemplate(cfg, t)
+	u.expanded[cfg] = x
 	if !slices.Contains(u.c.Templates[cfg.Template], cfg.ID) {
 		u.c.Templates[cfg.Template] = append(u.c.Templates[cfg.Template], cfg.ID)
 	}
-	return &x, nil
-}
-
-// opRoleClass sorts the roles of an operation: none, Started and Unpromoted are one class.
-func opRoleClass(op *cib.Operation) model.Role {
-	text, _ := values.OpAttr(op, "role")
-	switch role := model.ParseRole(text); role {
-	case model.RoleStarted, model.RoleUnpromoted:
-		return model.RoleUnknown
-	default:
-		return role
-	}
+	return x, nil
 }
 
 // operations returns the operations of an expanded primitive; instances share them.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/rule"
 	"github.com/quorate/quorate/crm/rule/iso8601"
@@ -54,34 +55,16 @@ func OpAttr(op *cib.Operation, name string) (string, bool) {
 func OpMeta(c *model.Cluster, r *model.Resource, task string, intervalMS int64, op *model.Op) map[string]string {
 	m := make(map[string]string, 6)
 	probe := task == "monitor" && intervalMS == 0
-	var in rule.Input
-	needRules := func() rule.Input {
-		if in.Now.IsZero() {
-			in = rule.Input{Now: c.Now, Operation: &rule.Operation{Name: task, IntervalMS: intervalMS}}
-			if r != nil {
-				in.Resource = RuleResource(r)
-			}
+	t := options.Table{Values: m}
+	configured := op != nil && op.Config != nil
+	if len(c.Doc.Config.OpDefaults) > 0 || configured && len(op.Config.Meta) > 0 {
+		t.Input = rule.Input{Now: c.Now, Operation: &rule.Operation{Name: task, IntervalMS: intervalMS}}
+		if r != nil && (r.Class != "" || r.Type != "") {
+			t.Input.Resource = &rule.Resource{Class: r.Class, Provider: r.Provider, Type: r.Type}
 		}
-		return in
 	}
-	if op != nil && op.Config != nil {
-		cfg := op.Config
-		if cfg.Name != "" {
-			m["name"] = cfg.Name
-		}
-		if cfg.Interval != "" {
-			m["interval"] = cfg.Interval
-		}
-		for i := range cfg.Extra {
-			if a := &cfg.Extra[i]; a.Name != "id" {
-				if _, taken := m[a.Name]; !taken {
-					m[a.Name] = a.Value
-				}
-			}
-		}
-		if len(cfg.Meta) > 0 {
-			Collect(c, cfg.Meta, needRules(), m)
-		}
+	if configured {
+		t.AddOperation("", op.Config)
 	}
 	if probe && r != nil {
 		if _, set := m["timeout"]; !set {
@@ -90,9 +73,8 @@ func OpMeta(c *model.Cluster, r *model.Resource, task string, intervalMS int64, 
 			}
 		}
 	}
-	if len(c.Doc.Config.OpDefaults) > 0 {
-		Collect(c, c.Doc.Config.OpDefaults, needRules(), m)
-	}
+	t.Add("", c.Doc.Config.OpDefaults)
+	noted(c, &t)
 	delete(m, "id")
 
 	if intervalMS > 0 {

@@ -1,5 +1,4 @@
-// Package values reads the name/value blocks of a cluster document for the policy: which value counts when
-// several blocks, ancestors and defaults name it (docs/policy/inputs.md 6.2, 6.7, 7 and 9), and the
+// Package values gives the objects of the policy their options, which package options reads, and the
 // fail counts that node attributes record (docs/policy/state.md 11).
 //
 // The package is pure and keeps nothing but the caches in model.Resource and model.Cluster.Monitors; what it returns from
@@ -8,179 +7,56 @@
 package values
 
 import (
-	"sort"
-	"time"
+	"slices"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/rule"
 )
 
-// Notes is what evaluating rules left beside the values.
-type Notes struct {
-	Recheck  time.Time // earliest time at which a rule's result changes; zero = none
-	Problems []rule.Problem
-}
-
-// bootstrapOptions is the id of the cluster property set that always comes first (docs/policy/inputs.md 4.1).
-const bootstrapOptions = "cib-bootstrap-options"
-
-// Pairs merges the blocks into a table that may hold values already, which stay: blocks by score, highest
-// first, of equal score the later one first; within a block the first pair of a name counts; a block whose
-// rule does not pass is left out; the value #default removes what was gathered for its name
-// (docs/policy/inputs.md 6.2 and 7.2).
-func Pairs(sets []cib.AttributeSet, in rule.Input, into map[string]string) Notes {
-	var notes Notes
-	pairs(sets, in, into, "", &notes)
-	return notes
-}
-
-// Collect is Pairs for a decision: what the rules left is noted in c.
-func Collect(c *model.Cluster, sets []cib.AttributeSet, in rule.Input, into map[string]string) {
-	if len(sets) == 0 {
-		return
-	}
-	var notes Notes
-	pairs(sets, in, into, "", &notes)
-	note(c, notes)
-}
-
-// Properties merges the cluster property sets; the set cib-bootstrap-options comes first whatever the
-// scores (docs/policy/inputs.md 4.1).
-func Properties(c *model.Cluster, sets []cib.AttributeSet) map[string]string {
-	into := map[string]string{}
-	var notes Notes
-	pairs(sets, rule.Input{Now: c.Now}, into, bootstrapOptions, &notes)
-	note(c, notes)
-	return into
-}
-
-func note(c *model.Cluster, notes Notes) {
-	if !notes.Recheck.IsZero() {
-		c.Recheck(notes.Recheck)
-	}
-	for _, p := range notes.Problems {
+// noted returns the values of a table, and notes in c what its rules left.
+func noted(c *model.Cluster, t *options.Table) map[string]string {
+	c.RuleChanges(&t.Rules)
+	for _, p := range t.Rules.Problems {
 		c.Messages = append(c.Messages, model.Message{Text: p.Error()})
 	}
+	return t.Values
 }
 
-func pairs(sets []cib.AttributeSet, in rule.Input, into map[string]string, firstID string, notes *Notes) {
-	switch len(sets) {
-	case 0:
-		return
-	case 1:
-		onePairs(&sets[0], in, into, notes)
-		return
-	}
-	order := make([]*cib.AttributeSet, len(sets))
-	for i := range sets {
-		order[len(sets)-1-i] = &sets[i]
-	}
-	sort.SliceStable(order, func(i, j int) bool {
-		a, b := order[i], order[j]
-		if firstID != "" && (a.ID == firstID) != (b.ID == firstID) {
-			return a.ID == firstID
-		}
-		if a.Score == b.Score {
-			return false
-		}
-		return Score(a.Score, 0) > Score(b.Score, 0)
-	})
-	for _, s := range order {
-		onePairs(s, in, into, notes)
-	}
+// Collect adds the values of the blocks to a table that may hold values already, which stay.
+func Collect(c *model.Cluster, sets []cib.AttributeSet, in rule.Input, into map[string]string) {
+	t := options.Table{Input: in, Values: into}
+	t.Add("", sets)
+	noted(c, &t)
 }
 
-func onePairs(s *cib.AttributeSet, in rule.Input, into map[string]string, notes *Notes) {
-	if len(s.Rules) > 0 {
-		res := rule.Evaluate(&s.Rules[0], in)
-		if !res.Recheck.IsZero() && (notes.Recheck.IsZero() || res.Recheck.Before(notes.Recheck)) {
-			notes.Recheck = res.Recheck
-		}
-		notes.Problems = append(notes.Problems, res.Problems...)
-		if !res.Pass {
-			return
-		}
-	}
-	for i := range s.Pairs {
-		p := &s.Pairs[i]
-		if p.Name == "" || p.NoValue {
-			continue
-		}
-		if len(p.Value) == len("#default") && p.Value[0] == '#' && equalFold(p.Value, "#default") {
-			delete(into, p.Name)
-			continue
-		}
-		if _, set := into[p.Name]; !set {
-			into[p.Name] = p.Value
-		}
-	}
+// Properties returns the cluster properties.
+func Properties(c *model.Cluster, sets []cib.AttributeSet) map[string]string {
+	t := options.Table{Input: rule.Input{Now: c.Now}, Values: map[string]string{}}
+	t.AddProperties(sets)
+	return noted(c, &t)
 }
 
-// HasRules reports whether one of the blocks depends on a rule.
-func HasRules(sets []cib.AttributeSet) bool {
-	for i := range sets {
-		if len(sets[i].Rules) > 0 {
-			return true
+// lineage appends the configuration of a resource and of its ancestors to a list.
+func lineage(list []*cib.Resource, r *model.Resource) []*cib.Resource {
+	for ; r != nil; r = r.Parent {
+		if r.Config != nil {
+			list = append(list, r.Config)
 		}
 	}
-	return false
+	return list
 }
 
-// RuleResource is the resource as rules see it: its agent, or nothing for a collective.
-func RuleResource(r *model.Resource) *rule.Resource {
-	if r.Class == "" && r.Type == "" {
-		return nil
-	}
-	return &rule.Resource{Class: r.Class, Provider: r.Provider, Type: r.Type}
-}
-
-// Meta computes the meta-attributes of a resource whose agent, configuration and parent are set, the
-// parent's being computed already: XML attributes of the element, own blocks, those of the ancestors, the
-// defaults, then whatever else the parent has (docs/policy/inputs.md 6.2).
+// Meta computes the meta-attributes of a resource whose configuration and parent are set, the parent's being computed already.
 func Meta(c *model.Cluster, r *model.Resource) map[string]string {
-	m := make(map[string]string, 8)
-	in := rule.Input{Now: c.Now}
-	ruled := HasRules(c.Doc.Config.ResourceDefaults)
-	for p := r; p != nil && !ruled; p = p.Parent {
-		ruled = p.Config != nil && HasRules(p.Config.Meta)
-	}
-	if ruled {
-		in.Resource = RuleResource(r)
-	}
-	if cfg := r.Config; cfg != nil {
-		m["id"] = cfg.ID
-		set := func(name, value string) {
-			if value != "" {
-				m[name] = value
-			}
-		}
-		set("class", r.Class)
-		set("provider", r.Provider)
-		set("type", r.Type)
-		set("template", cfg.Template)
-		set("description", cfg.Description)
-		for _, a := range cfg.Extra {
-			if _, taken := m[a.Name]; !taken {
-				m[a.Name] = a.Value
-			}
-		}
-		Collect(c, cfg.Meta, in, m)
-	}
-	for p := r.Parent; p != nil; p = p.Parent {
-		if p.Config != nil {
-			Collect(c, p.Config.Meta, in, m)
-		}
-	}
-	Collect(c, c.Doc.Config.ResourceDefaults, in, m)
+	t := options.Table{Input: rule.Input{Now: c.Now}, Values: make(map[string]string, 8)}
+	var parent options.Table
 	if r.Parent != nil {
-		for name, value := range r.Parent.Meta {
-			if _, set := m[name]; !set {
-				m[name] = value
-			}
-		}
+		parent.Values = r.Parent.Meta
 	}
-	return m
+	t.AddMeta(lineage(make([]*cib.Resource, 0, 4), r), c.Doc.Config.ResourceDefaults, &parent)
+	return noted(c, &t)
 }
 
 // Params returns the instance attributes of r as seen from node (nil = without a node): own blocks first,
@@ -214,22 +90,19 @@ func Params(c *model.Cluster, r *model.Resource, node *model.Node) map[string]st
 var noParams = map[string]string{}
 
 func params(c *model.Cluster, r *model.Resource, in rule.Input) map[string]string {
-	into := noParams
-	for p := r; p != nil; p = p.Parent {
-		if p.Config != nil && len(p.Config.Params) > 0 {
-			if len(into) == 0 {
-				into = map[string]string{}
-			}
-			Collect(c, p.Config.Params, in, into)
-		}
+	list := lineage(make([]*cib.Resource, 0, 4), r)
+	if !slices.ContainsFunc(list, func(x *cib.Resource) bool { return len(x.Params) > 0 }) {
+		return noParams
 	}
-	return into
+	t := options.Table{Input: in, Values: map[string]string{}}
+	t.AddParameters(list)
+	return noted(c, &t)
 }
 
 // SameParams reports whether the instance attributes of r are the same on every node: no rule is in them.
 func SameParams(r *model.Resource) bool {
 	for p := r; p != nil; p = p.Parent {
-		if p.Config != nil && HasRules(p.Config.Params) {
+		if p.Config != nil && options.HasRules(p.Config.Params) {
 			return false
 		}
 	}

@@ -23,7 +23,7 @@ func ruled(s cib.AttributeSet, class string) cib.AttributeSet {
 	return s
 }
 
-func TestPairs(t *testing.T) {
+func TestCollect(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name string
@@ -44,9 +44,9 @@ func TestPairs(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			Pairs(tt.sets, rule.Input{Now: time.Unix(0, 0), Resource: &rule.Resource{Class: "ocf"}}, tt.have)
+			Collect(&model.Cluster{}, tt.sets, rule.Input{Now: time.Unix(0, 0), Resource: &rule.Resource{Class: "ocf"}}, tt.have)
 			if !maps.Equal(tt.have, tt.want) {
-				t.Errorf("Pairs() = %v, want %v", tt.have, tt.want)
+				t.Errorf("Collect() = %v, want %v", tt.have, tt.want)
 			}
 		})
 	}

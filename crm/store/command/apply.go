@@ -88,6 +88,7 @@ func Apply(s *State, index, term uint64, data []byte) (next *State, out Outcome)
 	if s.ClusterID != "" {
 		entryFields().clear(e, s.Feature) // as a build that does not know them
 	}
+	n.keepTime(e)
 	// A bug in a rule must not stop every node at the same entry: the entry is refused, the state kept.
 	defer func() {
 		if p := recover(); p != nil {

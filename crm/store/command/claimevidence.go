@@ -284,23 +284,13 @@ func (n *State) claimForgotten(st *cib.NodeState, resource string, configured fu
 
 // leavesRemovedAlone reports whether the cluster does not stop resources on a node that have left the configuration.
 func (s *State) leavesRemovedAlone(st *cib.NodeState) bool {
-	managed, _ := cib.Value(s.Document.Config.ResourceDefaults, "is-managed")
-	return s.inMaintenance(st) || managed != "" && !cib.IsTrue(managed) || s.managesNothing() ||
-		!cib.IsTrue(cib.EffectiveProperty(s.Document, "stop-removed-resources"))
+	return s.inMaintenance(st) || s.unmanagedByDefault() || s.managesNothing() ||
+		!cib.IsTrue(s.Property("stop-removed-resources"))
 }
 
 // managesNothing reports whether the whole cluster is in maintenance, or held for a move.
 func (s *State) managesNothing() bool {
-	return s.Held() || cib.IsTrue(cib.EffectiveProperty(s.Document, "maintenance-mode"))
-}
-
-// inMaintenance reports whether a node has the attribute maintenance.
-func (s *State) inMaintenance(st *cib.NodeState) bool {
-	maintenance, set := cib.Value(st.Attributes, "maintenance")
-	if node := s.Document.Config.Node(st.Name); node != nil && !set {
-		maintenance, _ = cib.Value(node.Attributes, "maintenance")
-	}
-	return cib.IsTrue(maintenance)
+	return s.Held() || cib.IsTrue(s.Property("maintenance-mode"))
 }
 
 // ConfirmStopped records that an administrator has made sure that a resource does not run on a node.

@@ -24,6 +24,7 @@ func (n *State) redefined(before *cib.Configuration, timeMS int64, out *Outcome)
 func (s *State) WithConfiguration(c *cib.Configuration, timeMS int64) *State {
 	n, doc := *s, *s.Document
 	doc.Config, n.Document = *c, &doc
+	n.keepTime(&Entry{Time: timeMS})
 	n.redefined(&s.Document.Config, timeMS, &Outcome{})
 	return &n
 }

@@ -208,6 +208,8 @@ type Dispatch struct {
 	// Notifications are to follow the actions. Withdrawn are notify operations of recorded ones that nobody needs any more.
 	Notifications []Notification `cbor:"100,keyasint,omitempty" level:"4"`
 	Withdrawn     []Pending      `cbor:"101,keyasint,omitempty" level:"4"`
+	// Zone is the offset from UTC, in seconds, of the zone in which the leader evaluates rules.
+	Zone int `cbor:"240,keyasint,omitempty" level:"5"`
 }
 
 // InternalAction is an action that changes the state only: clearing fail counts, deleting history.

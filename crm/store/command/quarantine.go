@@ -57,7 +57,7 @@ func (s *State) Quarantined(node string) (until time.Time, is bool) {
 
 // quarantine keeps a member that has just joined out for a while if it flaps.
 func (n *State) quarantine(ed *cib.Editor, i int, m *Member, timeMS int64) {
-	length, err := cib.ParseInterval(cib.EffectiveProperty(n.Document, "node-quarantine"))
+	length, err := cib.ParseInterval(n.Property("node-quarantine"))
 	now := time.UnixMilli(timeMS)
 	if n.Feature < Level2 || err != nil || length <= 0 || m.Losses(now) < flapLosses || !n.others(m.Name) {
 		return
@@ -77,14 +77,9 @@ func (s *State) others(name string) bool {
 		if m.Removed || !m.Online || m.Name == name {
 			return false
 		}
-		c, st := s.Document.Config.Node(m.Name), s.Document.Status.Node(m.Name)
-		return (c == nil || !c.Witness && !standsBy(c.Attributes)) && (st == nil || !standsBy(st.Attributes))
+		c := s.Document.Config.Node(m.Name)
+		return (c == nil || !c.Witness) && !s.standsBy(m.Name)
 	})
-}
-
-func standsBy(sets []cib.AttributeSet) bool {
-	text, _ := cib.Value(sets, standbyAttribute)
-	return cib.IsTrue(text)
 }
 
 // Resume lists the changes that end every standby of a node that is not permanent: one until the next boot, after a boot, or in quarantine.
@@ -108,7 +103,7 @@ func (s *State) Release(now time.Time) (list []Attribute) {
 		if _, marked := cib.Value(st.Attributes, quarantineAttribute); !marked {
 			continue
 		}
-		length, err := cib.ParseInterval(cib.EffectiveProperty(s.Document, "node-quarantine"))
+		length, err := cib.ParseInterval(s.Property("node-quarantine"))
 		if err != nil {
 			length = 0
 		}

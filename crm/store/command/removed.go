@@ -32,14 +32,9 @@ func (n *State) keepRemoved(before *cib.Configuration, was, now map[string]*cib.
 	list := n.stillRemoved(now, timeMS)
 	if len(gone) > 0 {
 		stopAfter, stopBefore := stopOrder(before, gone)
-		templates := map[string]*cib.Resource{}
-		for _, r := range before.Resources {
-			if r.Kind == cib.Template {
-				templates[r.ID] = r
-			}
-		}
+		lost := n.lostOptions(before)
 		for id := range gone {
-			attrs := stopOptions(before, &n.Document.Config, was[id], templates[was[id].Template])
+			attrs := stopOptions(was[id], lost)
 			attrs = withIDs(attrs, cib.RemovedAfter, stopAfter[id])
 			attrs = withIDs(attrs, cib.RemovedBefore, stopBefore[id])
 			if len(attrs) > 0 {
@@ -86,44 +81,16 @@ func (n *State) stillRemoved(configured map[string]*cib.Resource, timeMS int64) 
 	return slices.DeleteFunc(slices.Clone(n.Removed), over)
 }
 
-// stopOptions are the timeouts and failure policies that a primitive had from its operations, from those of its template (nil = none), and
-// from defaults that the same change has altered.
-func stopOptions(before, after *cib.Configuration, r, template *cib.Resource) (attrs []cib.Attr) {
+// stopOptions are the timeouts and failure policies that a primitive has lost by its removal.
+func stopOptions(r *cib.Resource, lost func(r *cib.Resource, operation, option string) string) (attrs []cib.Attr) {
 	for _, operation := range cib.RemovedOperations {
 		for _, option := range cib.RemovedOptions {
-			value := cmp.Or(operationOption(r, operation, option), operationOption(template, operation, option))
-			if value == "" {
-				was, _ := cib.Value(before.OpDefaults, option)
-				if now, _ := cib.Value(after.OpDefaults, option); was != now {
-					value = was
-				}
-			}
-			if value != "" {
+			if value := lost(r, operation, option); value != "" {
 				attrs = append(attrs, cib.Attr{Name: cib.RemovedOption(operation, option), Value: value})
 			}
 		}
 	}
 	return attrs
-}
-
-// operationOption is an option of an operation of a primitive or template, which may be nil; "" = it has none.
-func operationOption(r *cib.Resource, operation, option string) string {
-	if r == nil {
-		return ""
-	}
-	for i := range r.Operations.List {
-		op := &r.Operations.List[i]
-		if op.Name != operation {
-			continue
-		}
-		if at := slices.IndexFunc(op.Extra, func(a cib.Attr) bool { return a.Name == option }); at >= 0 {
-			return op.Extra[at].Value
-		}
-		if value, ok := cib.Value(op.Meta, option); ok {
-			return value
-		}
-	}
-	return ""
 }
 
 // stopOrder lists, for each of the primitives that are gone, after which ones groups and orders had it stop, and before which of
@@ -133,7 +100,7 @@ func stopOrder(c *cib.Configuration, gone map[string]bool) (after, before map[st
 	byID := map[string]*cib.Resource{}
 	cib.EachResource(c, func(r, _ *cib.Resource) {
 		byID[r.ID] = r
-		if ordered, _ := cib.Value(r.Meta, "ordered"); r.Kind != cib.Group || cib.IsFalse(ordered) {
+		if r.Kind != cib.Group || unordered(r) {
 			return
 		}
 		// The next member may stay, and then stands between this one and the next that goes.

@@ -11,7 +11,7 @@ import (
 //
 // was and now are the primitives that differ before and after a change of the configuration.
 func (n *State) handOverRenamed(before *cib.Configuration, was, now map[string]*cib.Resource, out *Outcome) {
-	var unmanaged map[string]bool
+	var unmanaged func(id string) bool
 	var added, gone map[string][]string
 	for _, old := range slices.Clone(n.Claims) { // setClaim adds to the list
 		m, r := n.Node(old.Node), was[old.Resource]
@@ -19,11 +19,10 @@ func (n *State) handOverRenamed(before *cib.Configuration, was, now map[string]*
 			continue
 		}
 		if unmanaged == nil {
-			unmanaged = map[string]bool{}
-			findUnmanaged(before.Resources, false, unmanaged)
+			unmanaged = n.unmanagedIn(before)
 			added, gone = byDefinition(now, was), byDefinition(was, now)
 		}
-		if !unmanaged[r.ID] && !n.leavesRemovedAlone(n.Document.Status.Node(old.Node)) || n.changing(old) {
+		if !unmanaged(r.ID) && !n.leavesRemovedAlone(n.Document.Status.Node(old.Node)) || n.changing(old) {
 			continue
 		}
 		key := definitionKey(r)
@@ -57,14 +56,4 @@ func byDefinition(in, notIn map[string]*cib.Resource) map[string][]string {
 		}
 	}
 	return ids
-}
-
-// findUnmanaged notes the resources that are unmanaged or in maintenance, by their own meta-attributes or those of what they are in.
-func findUnmanaged(list []*cib.Resource, inherited bool, found map[string]bool) {
-	for _, r := range list {
-		managed, _ := cib.Value(r.Meta, "is-managed")
-		maintenance, _ := cib.Value(r.Meta, "maintenance")
-		found[r.ID] = inherited || cib.IsFalse(managed) || cib.IsTrue(maintenance)
-		findUnmanaged(r.Members, found[r.ID], found)
-	}
 }

@@ -72,7 +72,7 @@ func (s *State) lapsed(node string, unfenced bool) bool {
 	if r := s.Remote(node); r != nil {
 		lost = s.remoteLapsed(r, unfenced)
 	}
-	return lost && (unfenced || !cib.IsTrue(cib.EffectiveProperty(s.Document, "fencing-enabled")))
+	return lost && (unfenced || !cib.IsTrue(s.Property("fencing-enabled")))
 }
 
 // ranOn reports whether the cluster has started or stopped a resource on a node since that node joined.

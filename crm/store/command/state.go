@@ -54,6 +54,10 @@ type State struct {
 	// Index and Term are those of the entry applied last.
 	Index uint64 `cbor:"4,keyasint"`
 	Term  uint64 `cbor:"5,keyasint"`
+	// Time is that of the entry applied last, in milliseconds since 1970. Zone is the offset from UTC of the leader that
+	// dispatched last, in seconds. With them all nodes evaluate the rules of options alike.
+	Time int64 `cbor:"240,keyasint,omitempty" level:"5"`
+	Zone int   `cbor:"241,keyasint,omitempty" level:"5"`
 
 	Members    []Member `cbor:"6,keyasint,omitempty"` // in order of node id; removed ones stay, marked
 	NextNodeID uint16   `cbor:"7,keyasint"`

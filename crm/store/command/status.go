@@ -138,7 +138,7 @@ func (n *State) nodes(facts []NodeFact, timeMS int64, out *Outcome) error {
 
 // delaysStarts reports whether nodes that have booted get nothing to run for a while.
 func (n *State) delaysStarts() bool {
-	delay, err := cib.ParseInterval(cib.EffectiveProperty(n.Document, "node-start-delay"))
+	delay, err := cib.ParseInterval(n.Property("node-start-delay"))
 	return n.Feature >= Level2 && err == nil && delay > 0
 }
 
@@ -662,11 +662,7 @@ func (n *State) countFailure(ed *cib.Editor, i int, resource, task string, inter
 }
 
 func (n *State) startFailureFatal() bool {
-	value, ok := cib.Property(n.Document, "start-failure-is-fatal")
-	if !ok {
-		return true
-	}
-	switch strings.ToLower(value) {
+	switch strings.ToLower(n.Property("start-failure-is-fatal")) {
 	case "false", "off", "no", "n", "0":
 		return false
 	}

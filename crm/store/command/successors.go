@@ -16,7 +16,7 @@ import (
 func (n *State) claimSuccessors(was, now map[string]*cib.Resource, out *Outcome) {
 	configured := ConfiguredIn(&n.Document.Config)
 	// Where removed resources are left running on purpose, those of earlier changes are not the cluster's any more.
-	givenUp := !cib.IsTrue(cib.EffectiveProperty(n.Document, "stop-removed-resources"))
+	givenUp := !cib.IsTrue(n.Property("stop-removed-resources"))
 	for _, old := range slices.Clone(n.Claims) { // setClaim adds to the list
 		m := n.Member(old.Node)
 		before, after := was[configuredID(old.Resource)], now[configuredID(old.Resource)]

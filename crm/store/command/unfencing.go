@@ -4,8 +4,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // UnfencingAttribute is the transient attribute by which a node reports the fence agents whose metadata says that a node must be
@@ -31,7 +33,7 @@ func Unfencing(s *State, node string) string {
 //
 // A node that runs services already was given them before that was known, by an earlier version: it has its access, and they are not
 // restarted for it. A node that was fenced has no history, so it is switched on before anything is asked there.
-func provideUnfencing(doc *cib.Document) {
+func provideUnfencing(doc *cib.Document, now time.Time) {
 	var kinds []string
 	for i := range doc.Status.Nodes {
 		if text, ok := cib.Value(doc.Status.Nodes[i].Attributes, UnfencingAttribute); ok {
@@ -41,34 +43,26 @@ func provideUnfencing(doc *cib.Document) {
 	if len(kinds) == 0 {
 		return
 	}
-	templates := map[string]*cib.Resource{}
-	for _, r := range doc.Config.Resources {
-		if r.Kind == cib.Template {
-			templates[r.ID] = r
-		}
-	}
+	reader := options.At(doc, now)
 	added, written := false, false
 	var with func(list []*cib.Resource) []*cib.Resource
 	with = func(list []*cib.Resource) []*cib.Resource {
 		out := slices.Clone(list)
 		for i, r := range out {
-			pattern := r
-			if t := templates[r.Template]; t != nil {
-				pattern = t
-			}
-			own, said := cib.Value(r.Meta, "provides")
-			if !said {
-				own, said = cib.Value(pattern.Meta, "provides")
-			}
-			written = written || own == "unfencing"
 			n := *r
 			n.Members = with(r.Members)
-			if r.Kind == cib.Primitive && strings.EqualFold(pattern.Class, "stonith") && slices.Contains(kinds, pattern.Type) && !said {
+			out[i] = &n
+			agent := reader.Resource(r.ID)
+			if r.Kind != cib.Primitive || agent == nil || !strings.EqualFold(agent.Class, "stonith") {
+				continue
+			}
+			own, said := reader.Meta(r.ID).Lookup("provides")
+			written = written || own == "unfencing"
+			if slices.Contains(kinds, agent.Type) && !said {
 				id := r.ID + "-provides"
 				n.Meta = append(slices.Clone(r.Meta), cib.AttributeSet{ID: id, Pairs: []cib.NVPair{{ID: id + "-unfencing", Name: "provides", Value: "unfencing"}}})
 				added = true
 			}
-			out[i] = &n
 		}
 		return out
 	}

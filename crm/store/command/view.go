@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // PolicyDocument returns the document as a decision sees it: with the claims that the history lacks, the operations under way as
@@ -53,7 +54,7 @@ func PolicyDocument(s *State, leader string) *cib.Document {
 		}
 		d.Config.Properties = append(sets, cib.AttributeSet{ID: "watchdog", Pairs: []cib.NVPair{{ID: "have-watchdog", Name: "have-watchdog", Value: "true"}}})
 	}
-	provideUnfencing(&d)
+	provideUnfencing(&d, s.Now())
 	if s.Held() {
 		d.Config.Properties = inMaintenance(d.Config.Properties)
 	}
@@ -88,7 +89,7 @@ func FullNode(c *cib.Node) bool { return c.Type == "" || c.Type == "member" || c
 // ClusterName is the name of the cluster: the property cluster-name, else the name that it was made with.
 func (s *State) ClusterName() string {
 	if s.Document != nil {
-		if name, ok := cib.Property(s.Document, "cluster-name"); ok && name != "" {
+		if name := options.Fixed(s.Document, "cluster-name"); name != "" {
 			return name
 		}
 	}
@@ -159,6 +160,7 @@ func (s *State) Attribute(name string) *State {
 
 // Excerpt is Configuration reduced to what a change of one resource or node needs: the top-level resource that is or has
 // resource, with the templates that it refers to, and the node of the name or id node. "" and unknown ones give nothing.
+// Where the options of that part cannot be read or changed without the rest, nothing is left out.
 func (s *State) Excerpt(resource, node string) *State {
 	full := &s.Document.Config
 	wanted := map[string]bool{}
@@ -184,7 +186,9 @@ func (s *State) Excerpt(resource, node string) *State {
 		}
 	}
 	out := s.Configuration()
-	out.Document.Config, out.Objects = part, s.Objects.In(&part)
+	if options.SelfContained(s.Document) {
+		out.Document.Config, out.Objects = part, s.Objects.In(&part)
+	}
 	return out
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/fencing"
 )
 
@@ -127,7 +128,7 @@ func Unguarded(s *State, agent string) (names []string) {
 // WatchdogTimeout is how long after a node was lost its watchdog has certainly reset it (fencing-watchdog-timeout); 0 = as long as each node
 // says itself. It reports whether the configuration relies on watchdogs at all.
 func WatchdogTimeout(doc *cib.Document) (time.Duration, bool) {
-	text := strings.TrimSpace(cib.EffectiveProperty(doc, "fencing-watchdog-timeout"))
+	text := strings.TrimSpace(options.Fixed(doc, "fencing-watchdog-timeout"))
 	if strings.HasPrefix(text, "-") {
 		return 0, true
 	}

@@ -13,7 +13,7 @@ func TestUnguarded_Sbd(t *testing.T) {
 	if got := Unguarded(c.s, "fence_sbd"); got != nil {
 		t.Errorf("Unguarded() = %v where the daemon of sbd watches", got)
 	}
-	c.must(&Entry{Kind: KindAttributes, Attributes: []Attribute{{Node: "alpha", Name: WatchdogAttribute, Value: Guard{time.Second, 1, true}.String()}}})
+	c.must(&Entry{Kind: KindAttributes, Attributes: []Attribute{{Node: "alpha", Name: WatchdogAttribute, Value: Guard{Within: time.Second, Process: 1, Disk: true}.String()}}})
 	if got := Unguarded(c.s, "fence_sbd"); !slices.Equal(got, []string{"beta"}) {
 		t.Errorf("Unguarded() = %v, want beta", got)
 	}

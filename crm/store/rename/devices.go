@@ -6,8 +6,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"
 )
@@ -24,7 +26,8 @@ var plugParameters = []string{hostList, hostMap, delayBase, "plug", "port"}
 // devices has each fence device know the node by its new name, and switch the plug that it has switched so far.
 func (r *renaming) devices(doc *cib.Document) error {
 	c := &doc.Config
-	before, _ := verify.FenceDevices(doc)
+	// The time does not matter, since devices with rules are only warned of.
+	before, _ := verify.FenceDevices(doc, time.Time{})
 	inList := regexp.MustCompile(`(?i)(^|[\s,;])` + regexp.QuoteMeta(r.from) + `($|[\s,;])`)
 	inMap := regexp.MustCompile(`(?i)(^|[\s;])` + regexp.QuoteMeta(r.from) + `([:=])`)
 	places := map[string]*regexp.Regexp{hostList: inList, hostMap: inMap, delayBase: inMap}
@@ -35,7 +38,7 @@ func (r *renaming) devices(doc *cib.Document) error {
 	})
 	resources := map[string]*cib.Resource{}
 	cib.EachResource(c, func(x, _ *cib.Resource) { resources[x.ID] = x })
-	after, params := verify.FenceDevices(doc)
+	after, params := verify.FenceDevices(doc, time.Time{})
 	for i := range before {
 		d, x := &before[i], resources[before[i].ID]
 		sets := x.Params
@@ -48,7 +51,7 @@ func (r *renaming) devices(doc *cib.Document) error {
 		switch {
 		case !strings.EqualFold(r.from, r.to) && (otherPlug != r.to || other == fencing.Yes && d.Check == fencing.CheckStatic):
 			return fmt.Errorf("fence device %s knows a node %s already, and might switch another machine: take it out of %s and %s first", d.ID, r.to, hostList, hostMap)
-		case slices.ContainsFunc(sets, indirect):
+		case !options.Plain(sets):
 			r.doubt("fence device %s has parameters by rules or references, and may be asked for the plug %s", d.ID, r.to)
 		case knew == fencing.No || now == plug:
 		case d.Check != fencing.CheckStatic && params[i]["pcmk_host_check"] == "":
@@ -59,9 +62,4 @@ func (r *renaming) devices(doc *cib.Document) error {
 		}
 	}
 	return nil
-}
-
-// indirect reports whether the values of a set are not simply those that are written in it.
-func indirect(s cib.AttributeSet) bool {
-	return s.IDRef != "" || len(s.Rules) > 0 || slices.ContainsFunc(s.Pairs, func(p cib.NVPair) bool { return p.IDRef != "" })
 }

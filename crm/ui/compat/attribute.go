@@ -7,9 +7,11 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -291,9 +293,9 @@ func (o *attributeOptions) edit(doc *cib.Document, section string) (deleted []ci
 		return nil, err
 	}
 	if o.del {
-		return o.remove(*sets), nil
+		return o.remove(doc, *sets)
 	}
-	_, err = o.store(&doc.Config, sets, setID, o.value, true)
+	_, err = o.store(doc, sets, setID, o.value, true)
 	return nil, err
 }
 
@@ -310,6 +312,12 @@ func (o *attributeOptions) show(c *cluster, section string) error {
 	if o.name != "" && slices.ContainsFunc(found, func(p *cib.NVPair) bool { return p.Name != found[0].Name }) {
 		// An option is there under an older name and a newer one, which counts.
 		found = slices.DeleteFunc(found, func(p *cib.NVPair) bool { return p.Name != o.names(o.name) })
+	}
+	if o.byName() && (len(found) <= 1 || o.f.name == "crm_standby") { // crm_attribute lists several values
+		found = nil
+		if value, set := options.At(&doc, time.Now()).Read(*o.owner).Lookup(o.name); set {
+			found = []*cib.NVPair{{Value: value}}
+		}
 	}
 	switch {
 	case len(found) == 0 && !o.dflt:
@@ -359,12 +367,16 @@ func attributeNode(doc *cib.Document, name string) (*cib.Node, error) {
 
 // sets returns the sets of a section, and the id that a new one there gets.
 func (o *attributeOptions) sets(doc *cib.Document, section string) (list *[]cib.AttributeSet, id string, err error) {
+	o.owner = nil
 	switch section {
 	case "crm_config":
+		o.owner = &options.Place{Kind: options.Properties}
 		return &doc.Config.Properties, cib.BootstrapSet, nil
 	case "rsc_defaults":
+		o.owner = &options.Place{Kind: options.ResourceDefaults}
 		return &doc.Config.ResourceDefaults, "rsc-options", nil
 	case "op_defaults":
+		o.owner = &options.Place{Kind: options.OperationDefaults}
 		return &doc.Config.OpDefaults, "op-options", nil
 	case "status":
 		for i := range doc.Status.Nodes {
@@ -382,7 +394,9 @@ func (o *attributeOptions) sets(doc *cib.Document, section string) (list *[]cib.
 	if err != nil {
 		return nil, "", err
 	}
+	o.owner = &options.Place{Kind: options.NodeAttributes, ID: n.Name}
 	if o.util {
+		o.owner.Kind = options.NodeUtilization
 		return &n.Utilization, "nodes-" + n.ID + "-utilization", nil
 	}
 	return &n.Attributes, "nodes-" + n.ID, nil

@@ -9,12 +9,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/action"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/policy/values"
@@ -52,7 +54,9 @@ func (o *resourceOptions) runAgent(c *cluster, r *model.Resource) error {
 				return err
 			}
 			for _, name := range slices.Sorted(maps.Keys(o.options)) {
-				cib.SetValue(&c.doc.Config, &p.Params, p.ID+"-instance_attributes", name, o.options[name])
+				if err := options.Set(c.doc, time.Now(), options.Place{Kind: options.Parameters, ID: p.ID}, name, o.options[name]); err != nil {
+					return err
+				}
 			}
 			req.Edited = cibxml.Write(c.doc, cibxml.Options{NoStatus: true})
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/policy/values"
 	"github.com/quorate/quorate/crm/status"
@@ -242,9 +243,7 @@ func (o *resourceOptions) get(c *cluster, v *model.Cluster, r *model.Resource) e
 			value, ok = metaValue(r.Children[0], o.argument)
 		}
 	case o.util:
-		if r.Config != nil {
-			value, ok = cib.Value(r.Config.Utilization, o.argument)
-		}
+		value, ok = options.At(c.doc, v.Now).Utilization(r.ConfigID).Lookup(o.argument)
 	default:
 		var node *model.Node
 		if len(r.Active) == 1 {

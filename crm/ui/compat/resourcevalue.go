@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 )
 
@@ -76,7 +78,17 @@ func (c *valueChange) apply(id string) error {
 			return err
 		}
 	}
-	return nil
+	if !c.meta || c.force || c.what != "set" || !c.byName() {
+		return nil
+	}
+	// A member that has the meta-attribute from its template or from a shared set would not follow.
+	cib.EachResource(&cib.Configuration{Resources: []*cib.Resource{r}}, func(x, _ *cib.Resource) {
+		place := options.Place{Kind: options.Meta, ID: x.ID}
+		if v, _ := options.At(c.doc, time.Now()).Read(place).Get(c.name); err == nil && x.Kind == cib.Primitive && v.Owner == x.ID && v.Text != c.value {
+			err = options.Set(c.doc, time.Now(), place, c.name, c.value)
+		}
+	})
+	return err
 }
 
 // targets returns the resources whose value is meant. A meta-attribute is changed where it takes effect: a clone carries
@@ -118,16 +130,17 @@ func (c *valueChange) noteSeveral(list ...*cib.Resource) {
 
 func (c *valueChange) edit(r *cib.Resource) error {
 	sets, kind := &r.Params, "instance_attributes"
+	c.owner = &options.Place{Kind: options.Parameters, ID: r.ID}
 	switch {
 	case c.meta:
-		sets, kind = &r.Meta, "meta_attributes"
+		sets, kind, c.owner.Kind = &r.Meta, "meta_attributes", options.Meta
 	case c.util && c.what == "set" && r.Kind != cib.Primitive:
 		return coded(exitConfig, "a %s has no utilization of its own: set it for its primitives", r.Kind)
 	case c.util:
-		sets, kind = &r.Utilization, "utilization"
+		sets, kind, c.owner.Kind = &r.Utilization, "utilization", options.Utilization
 	}
 	if c.what == "set" {
-		at, err := c.store(&c.doc.Config, sets, r.ID+"-"+kind, c.value, false)
+		at, err := c.store(c.doc, sets, r.ID+"-"+kind, c.value, false)
 		if err == nil {
 			fmt.Fprintf(&c.said, "Set '%s' option: id=%s %sname=%s value=%s\n", r.ID, at.id, labelled("set", at.set), at.name, c.value)
 		}
@@ -136,10 +149,11 @@ func (c *valueChange) edit(r *cib.Resource) error {
 	if found := c.find(*sets); len(found) > 1 && found[0].Name == found[1].Name {
 		return &ambiguousError{c.name, found}
 	}
-	for _, p := range c.remove(*sets) {
+	removed, err := c.remove(c.doc, *sets)
+	for _, p := range removed {
 		fmt.Fprintf(&c.said, "Deleted '%s' option: id=%s %sname=%s\n", r.ID, p.ID, labelled("set", c.selection.set), p.Name)
 	}
-	return nil
+	return err
 }
 
 // elementField returns an attribute of the element of a resource; nil = it has none of that name.

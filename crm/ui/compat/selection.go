@@ -6,8 +6,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // selection chooses values from sets of attributes. What is empty restricts nothing.
@@ -16,6 +18,13 @@ type selection struct {
 	names   cib.Names // of options that have several
 	pattern *regexp.Regexp
 	id, set string
+	// owner is the place of the sets. It is nil for transient attributes.
+	owner *options.Place
+}
+
+// byName reports whether the option is chosen by its name alone. Then the value that counts is meant.
+func (s *selection) byName() bool {
+	return s.owner != nil && s.name != "" && s.pattern == nil && s.id == "" && s.set == ""
 }
 
 func (s *selection) setPattern(text string) (err error) {
@@ -42,15 +51,18 @@ func (s *selection) find(sets []cib.AttributeSet) (found []*cib.NVPair) {
 }
 
 // remove deletes the values that are chosen, and returns them.
-func (s *selection) remove(sets []cib.AttributeSet) (removed []cib.NVPair) {
+func (s *selection) remove(doc *cib.Document, sets []cib.AttributeSet) (removed []cib.NVPair, err error) {
 	for _, p := range s.find(sets) {
 		removed = append(removed, *p)
+	}
+	if s.byName() && len(sets) > 0 && !options.SelfContained(doc) {
+		return removed, options.Delete(doc, time.Now(), *s.owner, s.name)
 	}
 	for i := range sets {
 		set := &sets[i]
 		set.Pairs = slices.DeleteFunc(set.Pairs, func(p cib.NVPair) bool { return s.matches(set, &p) })
 	}
-	return removed
+	return removed, nil
 }
 
 // stored says where a value was put; set is empty unless the value is new.
@@ -58,7 +70,7 @@ type stored struct{ id, set, name string }
 
 // store gives the chosen value a new content, or adds it; a new set gets setID. With counting, value++ and value+=N add
 // to the old content. A name that is there several times is an error; a pattern means all that it matches.
-func (s *selection) store(c *cib.Configuration, sets *[]cib.AttributeSet, setID, value string, counting bool) (stored, error) {
+func (s *selection) store(doc *cib.Document, sets *[]cib.AttributeSet, setID, value string, counting bool) (stored, error) {
 	content := func(old string) (string, error) {
 		if !counting {
 			return value, nil
@@ -69,6 +81,20 @@ func (s *selection) store(c *cib.Configuration, sets *[]cib.AttributeSet, setID,
 	if s.pattern == nil && len(found) > 1 && slices.ContainsFunc(found[1:], func(p *cib.NVPair) bool { return p.Name == found[0].Name }) {
 		return stored{}, &ambiguousError{s.name, found}
 	}
+	if now := time.Now(); s.byName() && (len(found) == 0 || !slices.Contains(found, options.Winner(doc, now, *s.owner, s.name))) {
+		place := *s.owner
+		place.SetID = setID
+		value, err := content(options.At(doc, now).Read(place).Text(s.name))
+		if err == nil {
+			err = options.Set(doc, now, place, s.name, value)
+		}
+		at := stored{name: s.name}
+		if v, _ := options.At(doc, now).Read(place).Get(s.name); v.Set != nil {
+			at = stored{v.Pair, v.Set.ID, v.Name}
+		}
+		return at, err
+	}
+	c := &doc.Config
 	for _, p := range found {
 		next, err := content(p.Value)
 		if err != nil {

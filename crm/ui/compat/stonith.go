@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -213,14 +214,12 @@ func (o *stonithOptions) register(c *cluster) error {
 }
 
 // fenceTargets are the nodes that a device can fence as its parameters say; all says that they do not say it.
-func fenceTargets(r *cib.Resource) (names []string, all bool) {
-	hosts, _ := cib.Value(r.Params, "pcmk_host_list")
+func fenceTargets(parameters *options.Table) (names []string, all bool) {
 	split := func(s string) []string {
 		return strings.FieldsFunc(s, func(c rune) bool { return strings.ContainsRune(" ,;\t\n", c) })
 	}
-	names = split(hosts)
-	mapped, _ := cib.Value(r.Params, "pcmk_host_map")
-	for _, pair := range split(mapped) {
+	names = split(parameters.Text("pcmk_host_list"))
+	for _, pair := range split(parameters.Text("pcmk_host_map")) {
 		name, _, _ := strings.Cut(pair, ":")
 		names = append(names, name)
 	}
@@ -229,15 +228,13 @@ func fenceTargets(r *cib.Resource) (names []string, all bool) {
 
 // devicesFor lists the devices that can fence a node, as configured; without a node, all.
 func devicesFor(doc *cib.Document, node string) (found []string) {
-	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		if r.Kind != cib.Primitive || r.Class != "stonith" {
-			return
-		}
-		targets, all := fenceTargets(r)
+	reader := options.At(doc, time.Now())
+	for _, r := range reader.FenceDevices() {
+		targets, all := fenceTargets(reader.Parameters(r.ID, nil))
 		if node == "" || all || slices.ContainsFunc(targets, func(t string) bool { return strings.EqualFold(t, node) }) {
 			found = append(found, r.ID)
 		}
-	})
+	}
 	return found
 }
 
@@ -245,17 +242,13 @@ func devicesFor(doc *cib.Document, node string) (found []string) {
 func (o *stonithOptions) devices(c *cluster) error {
 	switch o.what {
 	case "targets", "query":
-		var one *cib.Resource
-		cib.EachResource(&c.doc.Config, func(r, _ *cib.Resource) {
-			if r.Kind == cib.Primitive && r.Class == "stonith" && r.ID == o.argument {
-				one = r
-			}
-		})
-		if one == nil {
+		reader := options.At(c.doc, time.Now())
+		one := reader.Resource(o.argument)
+		if one == nil || one.Kind != cib.Primitive || one.Class != "stonith" {
 			return coded(exitNoSuch, "device %s: %w", o.argument, errNotSet)
 		}
 		if o.what == "targets" {
-			targets, all := fenceTargets(one)
+			targets, all := fenceTargets(reader.Parameters(one.ID, nil))
 			if all {
 				return coded(exitUnsatisfied, "%s has no pcmk_host_list: which nodes it can fence is asked when one is to be fenced", one.ID)
 			}

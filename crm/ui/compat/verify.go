@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/status"
@@ -205,7 +206,7 @@ func configurationDoubts(doc *cib.Document) (out []string) {
 			switch {
 			case op.Name == "stop" && onFail == "stop":
 				out = append(out, fmt.Sprintf("on-fail=stop has no meaning for the operation stop of %s; the default counts", r.ID))
-			case onFail == "fence" && !cib.IsTrue(cib.EffectiveProperty(doc, "fencing-enabled")):
+			case onFail == "fence" && !options.Enabled(doc, time.Now(), "fencing-enabled"):
 				out = append(out, fmt.Sprintf("on-fail=fence of the operation %s of %s cannot be met: fencing is off", op.Name, r.ID))
 			}
 		}

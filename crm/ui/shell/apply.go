@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/admin/installed"
 	"github.com/quorate/quorate/crm/admin/plan"
@@ -218,7 +219,7 @@ func (s *Shell) cmdImport(c *call) error {
 		return nil
 	}
 	bad := append(editor.Errors(base.Doc, want), verify.References(want)...)
-	for _, p := range verify.Problems(verify.Input{Before: base.Doc, After: want, Metadata: s.metadataOf(c.ctx)}) {
+	for _, p := range verify.Problems(verify.Input{Now: time.Now(), Before: base.Doc, After: want, Metadata: s.metadataOf(c.ctx)}) {
 		if text := plan.Placed(c.args[0], p); slices.Contains(bad, p) && !s.opts.force {
 			refused.errs = append(refused.errs, errors.New(text))
 		} else {

@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
+	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/verify"
 )
 
@@ -18,11 +20,9 @@ import (
 type attributeOwner struct {
 	name  string
 	scope client.Scope
-	kind  string // of the sets, as ids have it
-	find  func(doc *cib.Document) (*[]cib.AttributeSet, error)
-	// names tells which names mean the same; nil = each stands for itself.
-	names func(doc *cib.Document) cib.Names
-	show  func(name, value string) // nil = the bare value
+	// find returns the place of the attributes. With enter it adds a remote node that has no entry yet.
+	find func(doc *cib.Document, enter bool) (options.Place, error)
+	show func(name, value string) // nil = the bare value
 }
 
 // attributeCommand carries out set, show or delete of one attribute.
@@ -38,22 +38,16 @@ func (s *Shell) attributeCommand(c *call, o *attributeOwner, args []string) erro
 	default:
 		return c.usage("%q is none of set, show, delete", action)
 	}
-	names := func(doc *cib.Document) cib.Names {
-		if o.names == nil {
-			return nil
-		}
-		return o.names(doc)
-	}
 	if action == "show" {
 		snap, err := s.load(c.ctx)
 		if err != nil {
 			return err
 		}
-		list, err := o.find(snap.Doc)
+		place, err := o.find(snap.Doc, false)
 		if err != nil {
 			return err
 		}
-		v, ok := cib.OptionValue(*list, names(snap.Doc), name)
+		v, ok := admin.Foreseen(snap).Options(place).Lookup(name)
 		if !ok {
 			return notFound("%s has no %s", o.name, name)
 		}
@@ -71,18 +65,25 @@ func (s *Shell) attributeCommand(c *call, o *attributeOwner, args []string) erro
 	}
 	edit := func(doc *cib.Document) error {
 		before := doc.Clone()
-		list, err := o.find(doc)
+		place, err := o.find(doc, action == "set")
+		if err != nil || action == "delete" && o.scope.Node != "" && doc.Config.Node(place.ID) == nil {
+			return err // a remote node without an entry has nothing to delete
+		}
+		if action == "delete" {
+			err = admin.Overridden(options.Delete(doc, time.Now(), place, name))
+		} else {
+			err = admin.SetOption(doc, place, name, args[2])
+		}
 		if err != nil {
 			return err
 		}
-		if action == "delete" {
-			cib.DeleteOption(*list, names(doc), name)
-			*list = slices.DeleteFunc(*list, func(x cib.AttributeSet) bool { return len(x.Pairs)+len(x.Rules) == 0 && x.IDRef == "" })
-		} else {
-			cib.SetOption(&doc.Config, list, names(doc), o.name+"-"+o.kind, name, args[2])
-		}
 		var refused error
 		warnings, refused = s.resourceProblems(c.ctx, before, doc, o.scope.Resource)
+		if action == "set" {
+			if caveat := options.Caveat(doc, place, name, args[2]); caveat != "" {
+				warnings = append(warnings, caveat)
+			}
+		}
 		if refused != nil && (s.opts.force || action == "delete") {
 			warnings, refused = append(warnings, refused.Error()), nil
 		}
@@ -109,13 +110,13 @@ func (s *Shell) resourceProblems(ctx context.Context, before, after *cib.Documen
 	if !had || !has {
 		return nil, nil
 	}
-	found := verify.Problems(verify.Input{Before: before, After: after})
+	found := verify.Problems(verify.Input{Now: time.Now(), Before: before, After: after})
 	known := make(map[string]bool)
 	for _, p := range verify.Resource(before, was, s.metadataOf(ctx)) {
 		known[p.String()] = true
 	}
 	if len(found) > 0 { // errors that were there, or that an excerpt of the configuration seems to have, are not those of the change
-		for _, p := range verify.Problems(verify.Input{Before: before, After: before}) {
+		for _, p := range verify.Problems(verify.Input{Now: time.Now(), Before: before, After: before}) {
 			known[p.String()] = true
 		}
 	}

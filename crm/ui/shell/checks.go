@@ -1,11 +1,13 @@
 package shell
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/verify"
 )
 
@@ -19,14 +21,19 @@ func (s *Shell) cmdDefaultTimeouts(c *call) error {
 			if !ok || r.Kind != cib.Primitive && r.Kind != cib.Template {
 				return notFound("there is no primitive %s", id)
 			}
-			meta, err := s.metadata(c.ctx, agentRef(r))
+			whole := cmp.Or(options.At(w.doc, time.Now()).Resource(id), r)
+			meta, err := s.metadata(c.ctx, agentRef(whole))
 			if err != nil {
 				return fmt.Errorf("%s: %w", id, err)
 			}
 			for _, a := range meta.Actions {
-				if a.Timeout > 0 {
-					setTimeout(r, a.Name, fmt.Sprintf("%ds", int(a.Timeout.Round(time.Second)/time.Second)))
+				if a.Timeout <= 0 {
+					continue
 				}
+				if err := options.OwnOperations(w.doc, r, a.Name); err != nil {
+					return failf("wrong-state", "%w, whose timeouts would change too", err)
+				}
+				setTimeout(r, a.Name, fmt.Sprintf("%ds", int(a.Timeout.Round(time.Second)/time.Second)))
 			}
 		}
 		// Ids of new operations are made as for statements.

@@ -125,6 +125,7 @@ var errorCodes = []errorCode{
 	{"bad-time", "A time cannot be read. Nothing was done.", "The message shows the forms that this command takes. Quote one with a space in it.", nil},
 	{"bad-value", "A name or a value has a form that is not allowed. Nothing was done.", "The message says what is allowed; `crm help LEVEL COMMAND` has an example.", nil},
 	{"wrong-kind", "The object is there, but the command is for another kind.", "`crm configure show ID` shows what it is. Of a group or clone, name a primitive in it.", nil},
+	{"overridden", "The change would have no effect, because the value comes from a set with a rule, a template, or a set that another object shares. Nothing was done.", "The message names the set and its rule. Change it with `crm configure edit`.", nil},
 	{"too-large", "An input, or the output of a program, is larger than `crm` reads.", "Check that it is the right file. A definition can be split into a folder of files.", nil},
 	{"unsafe-file", "A program was not run, because another user could have changed it.", "Check its content, then give it to root and run `chmod go-w` on it.", nil},
 	{"needs-cluster", "The commands work on a file, and this one needs a running cluster.", "Unset CIB_file.", nil},

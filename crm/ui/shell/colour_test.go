@@ -30,7 +30,7 @@ func TestColoured(t *testing.T) {
 				return "1"
 			}
 			return ""
-		}}, opts: options{display: test.display}}
+		}}, opts: globalOptions{display: test.display}}
 		if got := s.colours(); got != test.want {
 			t.Errorf("%+v: colours = %v", test, got)
 		}

@@ -10,7 +10,9 @@ import (
 	"os"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
@@ -20,6 +22,7 @@ import (
 	"github.com/quorate/quorate/crm/cib/cibcrm"
 	"github.com/quorate/quorate/crm/cib/cibtoml"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/verify"
 )
@@ -883,18 +886,13 @@ func (s *Shell) cmdGetProperty(c *call) error {
 		return err
 	}
 	for _, name := range args {
-		canonical := cib.CanonicalProperty(name)
-		v := cib.EffectiveProperty(w.doc, canonical)
-		if raw, ok := cib.Property(w.doc, canonical); ok && cib.PropertyOption(canonical) == nil {
-			v = raw
-		} else if !ok && cib.PropertyOption(canonical) == nil {
+		now := time.Now()
+		if _, set := options.At(w.doc, now).Properties().Get(name); !set && cib.PropertyOption(name) == nil {
 			return notFound("%s is no cluster property and not set", name)
 		}
+		v := options.Property(w.doc, now, name)
 		if truth {
-			v = "false"
-			if cib.IsTrue(cib.EffectiveProperty(w.doc, canonical)) {
-				v = "true"
-			}
+			v = strconv.FormatBool(cib.IsTrue(v))
 		}
 		s.printExact(v)
 	}

@@ -131,7 +131,7 @@ func (s *Shell) printJSON(v any) error {
 
 // present is what a decision would be made from now.
 func (s *Shell) present(ctx context.Context) (policy.Input, error) {
-	in := policy.Input{Now: time.Now().UTC(), Quorate: true}
+	in := policy.Input{Now: time.Now(), Quorate: true}
 	if _, live := s.connect().(*editor.Live); live {
 		// Without a leader, what this node knows is decided on as a partition without quorum.
 		doc, leader, err := s.statusDocument(ctx)

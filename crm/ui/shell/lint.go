@@ -45,7 +45,7 @@ func (s *Shell) cmdLint(c *call) error {
 	if err != nil {
 		return err
 	}
-	list := slices.DeleteFunc(security.Lint(&security.Facts{State: st, Now: time.Now().UTC(), Metadata: s.metadataOf(c.ctx)}), func(w security.Weakness) bool { return slices.Contains(ignored, w.Rule) })
+	list := slices.DeleteFunc(security.Lint(&security.Facts{State: st, Now: time.Now(), Metadata: s.metadataOf(c.ctx)}), func(w security.Weakness) bool { return slices.Contains(ignored, w.Rule) })
 	var failed []string
 	for _, w := range list {
 		if strict || w.Severity == security.High {

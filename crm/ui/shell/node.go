@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/base/plain"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/status"
 	"github.com/quorate/quorate/crm/store/command"
@@ -96,43 +97,25 @@ func (s *Shell) transient(c *call, list ...command.Attribute) error {
 	return explain(err)
 }
 
-func (s *Shell) cmdNodeAttribute(c *call) error {
-	if err := c.want(2, 4); err != nil {
-		return err
-	}
-	if c.args[1] == "set" && len(c.args) == 4 {
-		return s.change(c.ctx, "crm node attribute "+c.args[0], func(doc *cib.Document) error {
-			n, err := admin.FindNode(doc, c.args[0])
-			if err == nil {
-				cib.SetValue(&doc.Config, &doc.Config.Enter(n).Attributes, "nodes-"+n.ID, c.args[2], c.args[3])
-			}
-			return err
-		})
-	}
-	return s.attributeCommand(c, &attributeOwner{name: c.args[0], scope: client.Scope{Node: c.args[0]}, kind: "instance_attributes", show: s.showNodeValue,
-		find: func(doc *cib.Document) (*[]cib.AttributeSet, error) {
-			n, err := admin.FindNode(doc, c.args[0])
-			if err != nil {
-				return nil, err
-			}
-			return &n.Attributes, nil
-		}}, c.args[1:])
-}
+func (s *Shell) cmdNodeAttribute(c *call) error { return s.nodeOption(c, options.NodeAttributes) }
 
-func (s *Shell) cmdNodeUtilization(c *call) error {
+func (s *Shell) cmdNodeUtilization(c *call) error { return s.nodeOption(c, options.NodeUtilization) }
+
+// nodeOption sets, shows or deletes an attribute or a capacity of a node.
+func (s *Shell) nodeOption(c *call, kind options.Kind) error {
 	if err := c.want(2, 4); err != nil {
 		return err
 	}
-	return s.attributeCommand(c, &attributeOwner{name: c.args[0], scope: client.Scope{Node: c.args[0]}, kind: "utilization", show: s.showNodeValue,
-		find: func(doc *cib.Document) (*[]cib.AttributeSet, error) {
+	return s.attributeCommand(c, &attributeOwner{name: c.args[0], scope: client.Scope{Node: c.args[0]}, show: s.showNodeValue,
+		find: func(doc *cib.Document, enter bool) (options.Place, error) {
 			n, err := admin.FindNode(doc, c.args[0])
 			if err != nil {
-				return nil, err
+				return options.Place{}, err
 			}
-			if c.args[1] == "set" {
-				n = doc.Config.Enter(n)
+			if enter {
+				doc.Config.Enter(n)
 			}
-			return &n.Utilization, nil
+			return options.Place{Kind: kind, ID: n.Name}, nil
 		}}, c.args[1:])
 }
 
@@ -306,9 +289,12 @@ func (s *Shell) showNode(n *model.Node) {
 		return
 	}
 	var pairs []string
-	for i := range n.Config.Attributes {
-		for _, p := range n.Config.Attributes[i].Pairs {
-			pairs = append(pairs, plain.Line(p.Name+"="+p.Value))
+	for _, set := range n.Config.Attributes {
+		for _, p := range set.Pairs {
+			value, counts := n.Permanent[p.Name]
+			if pair := plain.Line(p.Name + "=" + value); counts && !slices.Contains(pairs, pair) {
+				pairs = append(pairs, pair)
+			}
 		}
 	}
 	if len(pairs) > 0 {
@@ -345,10 +331,8 @@ func (s *Shell) cmdNodeShow(c *call) error {
 			for _, l := range n.Config.Links {
 				s.printf("\tlink %s=%s\n", l.Link, l.Address)
 			}
-			for i := range n.Config.Utilization {
-				for _, p := range n.Config.Utilization[i].Pairs {
-					s.printf("\tutilization %s=%s\n", p.Name, p.Value)
-				}
+			for _, capacity := range n.Capacity {
+				s.printf("\tutilization %s=%d\n", capacity.Name, capacity.Value)
 			}
 		}
 		if n.IsRemoteKind() {

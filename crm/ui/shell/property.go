@@ -3,7 +3,9 @@ package shell
 import (
 	"fmt"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -28,8 +30,7 @@ func (s *Shell) cmdMaintenanceMode(c *call) error {
 // setProperty sets a cluster property in the set that tools use.
 func (s *Shell) setProperty(c *call, name, value string) error {
 	return s.change(c.ctx, fmt.Sprintf("crm configure property %s=%s", name, value), func(doc *cib.Document) error {
-		cib.SetOption(&doc.Config, &doc.Config.Properties, cib.CanonicalProperty, cib.BootstrapSet, name, value)
-		return nil
+		return admin.SetOption(doc, options.Place{Kind: options.Properties}, name, value)
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/rule/iso8601"
 	"github.com/quorate/quorate/crm/status"
@@ -312,40 +313,28 @@ func (s *Shell) cmdResourceAttribute(c *call) error {
 	if err := c.want(3, 4); err != nil {
 		return err
 	}
-	o := &attributeOwner{name: c.args[0], scope: client.Scope{Resource: c.args[0]},
-		kind: map[string]string{"param": "instance_attributes", "meta": "meta_attributes", "utilization": "utilization"}[c.cmd.name]}
-	switch c.cmd.name {
-	case "param":
-		o.names = func(doc *cib.Document) cib.Names { return s.parameterAliases(c.ctx, doc, c.args[0]) }
-	case "meta":
-		o.names = func(*cib.Document) cib.Names { return cib.CanonicalMeta }
-	}
-	o.find = func(doc *cib.Document) (*[]cib.AttributeSet, error) {
+	o := &attributeOwner{name: c.args[0], scope: client.Scope{Resource: c.args[0]}}
+	o.find = func(doc *cib.Document, _ bool) (options.Place, error) {
 		r, err := admin.FindResource(doc, c.args[0])
-		if err != nil {
-			return nil, err
+		switch {
+		case err != nil:
+			return options.Place{}, err
+		case c.cmd.name == "param":
+			return options.Place{Kind: options.Parameters, ID: r.ID, Names: s.parameterAliases(c.ctx, doc, r.ID)}, nil
+		case c.cmd.name == "meta":
+			return options.Place{Kind: options.Meta, ID: r.ID}, nil
+		case r.Kind != cib.Primitive:
+			return options.Place{}, failf("wrong-kind", "%s is a %s: only primitives have utilization", r.ID, r.Kind)
 		}
-		switch c.cmd.name {
-		case "param":
-			return &r.Params, nil
-		case "meta":
-			return &r.Meta, nil
-		}
-		if r.Kind != cib.Primitive {
-			return nil, failf("wrong-kind", "%s is a %s: only primitives have utilization", r.ID, r.Kind)
-		}
-		return &r.Utilization, nil
+		return options.Place{Kind: options.Utilization, ID: r.ID}, nil
 	}
 	return s.attributeCommand(c, o, c.args[1:])
 }
 
 // parameterAliases tells which names of parameters mean the same to the agent of a resource; nil = it cannot be asked.
 func (s *Shell) parameterAliases(ctx context.Context, doc *cib.Document, id string) cib.Names {
-	r, _, ok := cibcrm.Find(&doc.Config, id)
-	if ok && r.Template != "" {
-		r, _, ok = cibcrm.Find(&doc.Config, r.Template)
-	}
-	if !ok || r.Type == "" {
+	r := options.At(doc, time.Now()).Resource(id)
+	if r == nil || r.Type == "" {
 		return nil
 	}
 	meta, err := s.metadata(ctx, verify.AgentName(r))

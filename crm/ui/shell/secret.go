@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -175,7 +176,8 @@ func (s *Shell) cmdResourceSecret(c *call) error {
 	if r.Kind != cib.Primitive {
 		return failf("wrong-kind", "%s is a %s: only primitives have parameters", id, r.Kind)
 	}
-	value, has := cib.Value(r.Params, param)
+	place := options.Place{Kind: options.Parameters, ID: id}
+	value, has := admin.Foreseen(snap).Options(place).Lookup(param)
 	stored, isStored := strings.CutPrefix(value, "ref:store:")
 	if !has && action != "set" {
 		return notFound("%s has no parameter %s", id, param)
@@ -218,11 +220,7 @@ func (s *Shell) cmdResourceSecret(c *call) error {
 		return nil
 	case "delete":
 		if err := s.change(c.ctx, fmt.Sprintf("crm resource secret %s delete %s", id, param), func(doc *cib.Document) error {
-			r, err := admin.FindResource(doc, id)
-			if err == nil {
-				cib.DeleteValue(r.Params, param)
-			}
-			return err
+			return admin.Overridden(options.Delete(doc, time.Now(), place, param))
 		}); err != nil || stored != editor.SecretName(id, param) {
 			return err
 		}
@@ -246,11 +244,6 @@ func (s *Shell) stash(c *call, snap *editor.Snapshot, id, param string, value []
 		return explain(err)
 	}
 	return s.change(c.ctx, fmt.Sprintf("crm resource secret %s %s", id, param), func(doc *cib.Document) error {
-		r, err := admin.FindResource(doc, id)
-		if err != nil {
-			return err
-		}
-		cib.SetValue(&doc.Config, &r.Params, r.ID+"-instance_attributes", param, "ref:store:"+name)
-		return nil
+		return admin.SetOption(doc, options.Place{Kind: options.Parameters, ID: id}, param, "ref:store:"+name)
 	})
 }

@@ -3,21 +3,25 @@ package shell
 import (
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibcrm"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 func (s *Shell) cmdSet(c *call) error {
 	if err := c.want(2, 2); err != nil {
 		return err
 	}
-	return s.edit(c.ctx, func(w *workArea) error { return setPath(&w.doc.Config, c.args[0], c.args[1]) })
+	return s.edit(c.ctx, func(w *workArea) error { return setPath(w.doc, c.args[0], c.args[1]) })
 }
 
 // setPath changes one value that exists already, named ID.[OPERATION.[INTERVAL.]]NAME. Ids and names may hold
 // dots, so the longest id that exists is taken.
-func setPath(c *cib.Configuration, path, value string) error {
+func setPath(doc *cib.Document, path, value string) error {
+	c := &doc.Config
 	bad := failf("bad-value", "%q names no value: the form is ID.[OPERATION.[INTERVAL.]]NAME", path)
 	for at := len(path); ; {
 		at = strings.LastIndexByte(path[:at], '.')
@@ -29,10 +33,16 @@ func setPath(c *cib.Configuration, path, value string) error {
 			return bad
 		}
 		if r, _, ok := cibcrm.Find(c, id); ok {
+			if found, err := setCounting(doc, id, rest, value, options.Parameters, options.Meta, options.Utilization); found {
+				return err
+			}
 			return setResource(r, rest, value)
 		}
 		for i := range c.Nodes {
 			if c.Nodes[i].Name == id {
+				if found, err := setCounting(doc, id, rest, value, options.NodeAttributes, options.NodeUtilization); found {
+					return err
+				}
 				return setPair(id, rest, value, c.Nodes[i].Attributes, c.Nodes[i].Utilization)
 			}
 		}
@@ -61,6 +71,21 @@ func noObject(c *cib.Configuration, id string) error {
 		return notFound("object %s does not exist; did you mean %q?", id, near)
 	}
 	return notFound("object %s does not exist", id)
+}
+
+// setCounting changes the value of a name that counts now, if the object has one of these kinds.
+func setCounting(doc *cib.Document, id, name, value string, kinds ...options.Kind) (found bool, err error) {
+	for _, kind := range kinds {
+		place := options.Place{Kind: kind, ID: id}
+		if p := options.Winner(doc, time.Now(), place, name); p != nil {
+			p.Value = value
+			return true, nil
+		}
+		if v, _ := options.At(doc, time.Now()).Read(place).Get(name); v.Owner == id && v.Set != nil {
+			return true, admin.SetOption(doc, place, name, value)
+		}
+	}
+	return false, nil
 }
 
 func setPair(id, name, value string, lists ...[]cib.AttributeSet) error {

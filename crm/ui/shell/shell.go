@@ -49,7 +49,7 @@ type Shell struct {
 	in   *bufio.Reader
 	out  io.Writer
 	err  io.Writer
-	opts options
+	opts globalOptions
 
 	levels    []*level // from the root to the present one
 	backend   editor.Backend
@@ -74,8 +74,8 @@ type Shell struct {
 	agents      *admin.Agents // nil = not asked yet
 }
 
-// options are the switches before the command.
-type options struct {
+// globalOptions are the switches before the command.
+type globalOptions struct {
 	force   bool
 	wait    bool
 	no      bool // answer no to questions

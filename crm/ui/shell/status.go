@@ -53,7 +53,7 @@ func (s *Shell) view(ctx context.Context, fetch admin.Fetch) (*admin.View, error
 
 // state reads a document the way the policy does.
 func state(doc *cib.Document, quorate bool) (*model.Cluster, error) {
-	return policy.State(policy.Input{Document: doc, Now: time.Now().UTC(), Quorate: quorate})
+	return policy.State(policy.Input{Document: doc, Now: time.Now(), Quorate: quorate})
 }
 
 // clusterView is the cluster as the policy reads it from the newest status, and the name of the leader, "" for a file.

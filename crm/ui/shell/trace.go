@@ -1,14 +1,16 @@
 package shell
 
 import (
+	"cmp"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/crm/admin"
-	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 // Parameters by which OCF agents of the package resource-agents are told to write a trace of what they do.
@@ -18,8 +20,9 @@ const (
 )
 
 // traced returns the OCF primitives in a resource.
-func traced(r *cib.Resource) ([]*cib.Resource, error) {
-	out := slices.DeleteFunc(within(r), func(x *cib.Resource) bool { return x.Class != "ocf" && x.Template == "" })
+func traced(doc *cib.Document, r *cib.Resource) ([]*cib.Resource, error) {
+	reader := options.At(doc, time.Now())
+	out := slices.DeleteFunc(within(r), func(x *cib.Resource) bool { return cmp.Or(reader.Resource(x.ID), x).Class != "ocf" })
 	if len(out) == 0 {
 		return nil, failf("wrong-kind", "%s has no OCF agent: only those can be traced", r.ID)
 	}
@@ -77,13 +80,16 @@ func (s *Shell) cmdTrace(c *call) error {
 		if err != nil {
 			return err
 		}
-		list, err := traced(r)
+		list, err := traced(doc, r)
 		if err != nil {
 			return err
 		}
 		traces = 0
 		for _, p := range list {
 			for _, w := range s.toTrace(doc, p, op, interval) {
+				if err := options.OwnOperations(doc, p, w[0]); err != nil {
+					return failf("wrong-state", "%w, which would be traced too", err)
+				}
 				o := findOperation(p, w[0], w[1])
 				if o == nil {
 					every := w[1]
@@ -118,6 +124,8 @@ func (s *Shell) toTrace(doc *cib.Document, p *cib.Resource, op, interval string)
 	if op != "" {
 		return [][2]string{{op, interval}}
 	}
+	reader := options.At(doc, time.Now())
+	p = reader.Resource(p.ID) // with the operations of its template
 	out := [][2]string{{"start", ""}, {"stop", ""}}
 	for i := range p.Operations.List {
 		o := &p.Operations.List[i]
@@ -125,7 +133,7 @@ func (s *Shell) toTrace(doc *cib.Document, p *cib.Resource, op, interval string)
 			out = append(out, [2]string{o.Name, o.Interval})
 		}
 	}
-	if promotable, _ := cib.Value(ops.Carrier(doc, p).Meta, "promotable"); cib.IsTrue(promotable) {
+	if reader.Promotable(p.ID) {
 		for _, name := range []string{"promote", "demote"} {
 			if findOperation(p, name, "") == nil {
 				out = append(out, [2]string{name, ""})
@@ -163,7 +171,7 @@ func (s *Shell) cmdUntrace(c *call) error {
 		if err != nil {
 			return err
 		}
-		list, err := traced(r)
+		list, err := traced(doc, r)
 		if err != nil {
 			return err
 		}
@@ -181,6 +189,7 @@ func (s *Shell) cmdUntrace(c *call) error {
 			p.Operations.List = slices.DeleteFunc(p.Operations.List, func(o cib.Operation) bool {
 				return o.IDRef == "" && len(o.Extra)+len(o.Params)+len(o.Meta) == 0 && sameTime(o.Interval, "0")
 			})
+			options.DropCopies(doc, p)
 		}
 		return nil
 	})

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/simulate"
 )
@@ -51,12 +52,16 @@ var lessons = []lesson{
 		done: func(c *tutorialState) bool { return c.places["ip"] != "" && c.places["ip"] == c.places["web"] }},
 	{pick: true, text: "A machine needs new memory. Standby moves its services away, in order, before you switch it off. Empty the node that has the group:", try: "node standby NODE",
 		done: func(c *tutorialState) bool {
-			return slices.ContainsFunc(c.doc.Config.Nodes, func(n cib.Node) bool { v, _ := cib.Value(n.Attributes, "standby"); return cib.IsTrue(v) || v == "on" })
+			return slices.ContainsFunc(c.doc.Config.Nodes, func(n cib.Node) bool {
+				return cib.IsTrue(options.At(c.doc, time.Now()).Permanent(n.Name).Text("standby"))
+			})
 		}},
 	{text: "Look where the services are now:", try: "status"},
 	{text: "The memory is in. Take the node back:", try: "node online NODE",
 		done: func(c *tutorialState) bool {
-			return !slices.ContainsFunc(c.doc.Config.Nodes, func(n cib.Node) bool { v, _ := cib.Value(n.Attributes, "standby"); return cib.IsTrue(v) || v == "on" })
+			return !slices.ContainsFunc(c.doc.Config.Nodes, func(n cib.Node) bool {
+				return cib.IsTrue(options.At(c.doc, time.Now()).Permanent(n.Name).Text("standby"))
+			})
 		}},
 	{pick: true, text: "Before you trust a cluster, ask what would happen if a node were lost. Nothing is touched by that:", try: "simulate --if 'node NODE lost'"},
 	{lost: true, text: "And now it happens: NODE does not answer any more. Nobody knows whether it still writes to the disks, so the others first had it switched off by its fence device, and only then started its services:", try: "status"},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/base/plain"
@@ -19,7 +20,7 @@ func (s *Shell) cmdVerify(c *call) error {
 	if err != nil {
 		return err
 	}
-	problems := verify.Problems(verify.Input{After: w.doc, Metadata: s.metadataOf(c.ctx)})
+	problems := verify.Problems(verify.Input{Now: time.Now(), After: w.doc, Metadata: s.metadataOf(c.ctx)})
 	if c.json {
 		if err := s.printJSON(viewProblems(problems)); err != nil {
 			return err
@@ -31,7 +32,7 @@ func (s *Shell) cmdVerify(c *call) error {
 
 // verify checks what a work area changes.
 func (s *Shell) verify(ctx context.Context, w *workArea) error {
-	return s.report(s.willSeal(verify.Problems(verify.Input{Before: w.base.Doc, After: w.doc, Metadata: s.metadataOf(ctx)})))
+	return s.report(s.willSeal(verify.Problems(verify.Input{Now: time.Now(), Before: w.base.Doc, After: w.doc, Metadata: s.metadataOf(ctx)})))
 }
 
 // metadataOf asks for the metadata of agents in a context.

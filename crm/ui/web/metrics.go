@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/status"
@@ -206,7 +207,7 @@ func resources(out samples, c *model.Cluster) {
 }
 
 func configuration(out samples, st *command.State) {
-	out.add("ha_cluster_pacemaker_stonith_enabled", "Whether or not stonith is enabled", number(cib.IsTrue(cib.EffectiveProperty(st.Document, "fencing-enabled"))))
+	out.add("ha_cluster_pacemaker_stonith_enabled", "Whether or not stonith is enabled", number(options.Enabled(st.Document, time.Now(), "fencing-enabled")))
 	if n := len(st.Changes); n > 0 {
 		out.add("ha_cluster_pacemaker_config_last_change", "The timestamp of the last change of the cluster configuration", float64(st.Changes[n-1].Time)/1000)
 	}
