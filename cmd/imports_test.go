@@ -57,16 +57,19 @@ func in(path string, set ...string) bool {
 var pure = []string{"membership", "membership/", "crm/rule", "crm/rule/", "crm/cib", "crm/cib/", "crm/policy", "crm/policy/", "crm/transition", "crm/simulate", "crm/status",
 	"crm/admin/migrate/steps", "crm/admin/migrate/corosync", "crm/verify", "crm/store/rename", "crm/acl", "crm/store/command", "crm/store/replica", "crm/node/controller", "crm/node/attribute", "crm/node/alert", "crm/audit/anomaly", "crm/node", "fencing", "agents", "agents/executor", "transport"}
 
+// stores are the packages that keep the claims of a tie-breaker. They lie below a pure one, and do I/O.
+const stores = "membership/tiebreak/"
+
 // rules say what a package must not import itself, and why.
 var rules = []struct {
 	from, but []string
 	to        []string
 	why       string
 }{
-	{pure, []string{"crm/cib", "crm/store/command"}, []string{"sync"}, "a pure package has no lock; those named here make tables when they are first needed (sync.OnceValue)"},
-	{pure, nil, []string{"net", "net/http", "os", "os/exec", "os/signal", "sync/atomic", "crypto/rand", "math/rand", "github.com/hashicorp/go-hclog", "log", "log/slog"},
+	{pure, []string{"crm/cib", "crm/store/command", stores}, []string{"sync"}, "a pure package has no lock; those named here make tables when they are first needed (sync.OnceValue)"},
+	{pure, []string{stores}, []string{"net", "net/http", "os", "os/exec", "os/signal", "sync/atomic", "crypto/rand", "math/rand", "github.com/hashicorp/go-hclog", "log", "log/slog"},
 		"a pure package has no clock, I/O, lock, logger or chance of its own"},
-	{pure, []string{"crm/policy/generate"}, []string{"math/rand/v2"}, "a pure package has no chance of its own; the generator of documents takes a seed"},
+	{pure, []string{"crm/policy/generate", stores}, []string{"math/rand/v2"}, "a pure package has no chance of its own; the generator of documents takes a seed"},
 	{[]string{"crm/", "membership", "membership/", "fencing", "fencing/", "agents", "agents/", "transport", "transport/", "cmd/"}, []string{"agents/subprocess", "crm/lab", "crm/ui/shell", "crm/admin/backup", "crm/admin/installed", "crm/base/memcap", "crm/admin/migrate"}, []string{"os/exec"},
 		"programs are started by agents/subprocess, the lab, backups (what stores and fetches them), crm/admin/installed, tests under a memory cap, crm/admin/migrate (systemctl, ssh and the tools of Pacemaker), and the shell (editor, pager, dot, and agents that are tried without the cluster)"},
 	{[]string{"crm/rule", "crm/rule/"}, nil, []string{module + "crm/cib", module + "crm/policy"}, "rules are below the document"},
@@ -97,7 +100,7 @@ var binaries = []struct {
 	why    string
 }{
 	{"cmd/crm", []string{"go.etcd.io/raft/v3", "go.etcd.io/bbolt", module + "crm/node/controller", module + "crm/node", module + "crm/store/replica", module + "crm/store/raftlog", module + "crm/daemon",
-		module + "transport/datagram", module + "transport/stream", module + "agents/subprocess"}, "the client side has nothing of the daemon in it"},
+		module + "transport/datagram", module + "transport/stream", module + "agents/subprocess", module + stores, "github.com/aws/"}, "the client side has nothing of the daemon in it"},
 	{"cmd/quorate-web", []string{module + "crm/ui/shell", module + "crm/ui/compat", module + "crm/daemon"}, "the page calls crm/admin, and runs no command of the shell"},
 	{"cmd/quorated", []string{module + "crm/ui/shell", module + "crm/ui/compat", module + "crm/lab"}, "the daemon has nothing of the shell or the lab in it"},
 }

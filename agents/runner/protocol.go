@@ -55,6 +55,7 @@ const (
 	KindDump     Kind = 17 // node: Seq, Dump; answered with Dump, and Data, the next piece
 	KindName     Kind = 19 // node: Seq, Class, a database of getent, and ID, a name or number; answered with ID, the entry
 	KindResolve  Kind = 20 // node: Seq, ID, a reference, and Run with Sealed alone; answered without Error if it can be resolved
+	KindDisks    Kind = 30 // node: Seq, Data, a request for Config.Disks; answered with Data
 )
 
 // maxLines is about how many bytes of the audit log an answer has.
@@ -114,6 +115,9 @@ const levelNames = 4
 
 // levelResolve is the level of a runner that tries references for "crm secret check".
 const levelResolve = 5
+
+// levelDisks is the level of a runner that claims a tie-breaker on shared disks.
+const levelDisks = 6
 
 // reduce takes out of a message for the runner what that does not know.
 func reduce(m Message, level int) Message {

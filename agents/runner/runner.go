@@ -104,6 +104,8 @@ type Config struct {
 	Watchdog Watchdog
 	Dumps    *DumpsConfig // nil = there are none
 	Names    *Names       // nil = nobody asks the name service
+	// Disks answers the requests of the node process about shared disks, in a bounded time; nil = they are refused.
+	Disks func(ctx context.Context, request []byte) ([]byte, error)
 	// Profile finds what confines the runs of a resource; nil = nothing does.
 	Profile func(agent agents.Ref, instance string) *agents.Profile
 	// MayStart says why an agent may start nothing; nil = each may.
@@ -288,7 +290,7 @@ func ended(err error) bool {
 // of those that finished.
 func (r *Runner) attach(l *link) error {
 	r.mu.Lock()
-	hello := &Hello{Version: Version, Level: levelResolve, Active: r.cfg.Started.recorded()}
+	hello := &Hello{Version: Version, Level: levelDisks, Active: r.cfg.Started.recorded()}
 	var results []agents.Result
 	for _, id := range slices.Sorted(maps.Keys(r.runs)) {
 		e := r.runs[id]
@@ -360,6 +362,9 @@ func (r *Runner) take(l *link, m Message) error {
 		r.mu.Unlock()
 	case KindMetadata, KindList, KindAble, KindReseal, KindResolve:
 		return r.query(l, m)
+	case KindDisks:
+		r.disks(l, m)
+		return nil
 	case KindSealKey:
 		answer := Message{Kind: KindAnswer, Seq: m.Seq, Data: r.cfg.Secrets.SealKey()}
 		if answer.Data == nil {

@@ -91,7 +91,7 @@ install_all() {
         done
     done
     for f in "$top"/bin/man/*; do [ -f "$f" ] && put 0644 "bin/man/$(basename "$f")" "$PREFIX/share/man/man8/$(basename "$f")"; done
-    for name in quorated quorate-metrics quorate-migrate; do
+    for name in quorated quorate-arbiter quorate-metrics quorate-migrate; do
         unit=$(mktemp)
         sed -e "s|/usr/sbin/|$PREFIX/sbin/|g" -e "s|/usr/share/|$PREFIX/share/|g" -e "s|/usr/libexec/|$PREFIX/libexec/|g" \
             "$top/cmd/packaging/$name.service" > "$unit"

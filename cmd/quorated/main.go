@@ -30,7 +30,7 @@ func main() {
 			}
 			return daemon.RunRunner(context.Background(), daemon.Options{Root: c.String("root")})
 		},
-		Commands: []*cli.Command{{
+		Commands: []*cli.Command{arbiterCommand(), {
 			Name: "node", Hidden: true, Flags: []cli.Flag{root},
 			Action: func(c *cli.Context) error {
 				err := daemon.RunNode(context.Background(), daemon.Options{Root: c.String("root")})

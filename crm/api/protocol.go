@@ -53,6 +53,9 @@ const (
 	PathRevoke       = "/v2/certificates/revoke"
 	PathAudit        = "/v2/audit"
 	PathTrace        = "/v2/trace"
+
+	PathTieBreaker     = "/v2/tie-breaker"
+	PathTieBreakerTest = "/v2/tie-breaker/test"
 )
 
 // Routes is version 2 of the protocol.
@@ -72,6 +75,9 @@ var Routes = []Route{
 		In: ResourceOrder{}, Out: OrderReply{}},
 	{Endpoint: Endpoint{"POST", PathNodeOrder, "", "Put a node in or out of standby or maintenance, have it fenced, or confirm that it is off."}, In: NodeOrder{}, Out: OrderReply{}},
 	{Endpoint: Endpoint{"POST", PathTicketOrder, "", "Grant, revoke or change a ticket."}, In: TicketOrder{}, Out: OrderReply{}},
+	{Endpoint: Endpoint{"GET", PathTieBreaker, acl.StatusRead, "The tie-breaker, and which members reach it."}, Out: TieBreaker{}},
+	{Endpoint: Endpoint{"POST", PathTieBreaker, acl.ClusterRecover, "Set, replace or remove the tie-breaker. A new one is refused unless it passes the test from each member that is online."}, In: TieBreakerSettings{}, Out: OrderReply{}},
+	{Endpoint: Endpoint{"POST", PathTieBreakerTest, acl.ClusterRecover, "Test the tie-breaker from each member that is online. A failure is the error `refused`."}, Out: TieBreakerTest{}},
 	{Endpoint: Endpoint{"GET", PathEvents2, acl.ConfigRead, "What happens, as server-sent events, until the client goes. `status:read` is enough for all kinds but `config`."},
 		Query: []Parameter{{"after", "id of the last event that was seen: begin behind it"}, {"kind", "only these kinds, with commas between them"}, {"node", "only of this node"}, {"resource", "only of this resource, or of what is in this group or clone"}},
 		Out:   Event{}, Media: EventStream},

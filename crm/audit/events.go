@@ -71,7 +71,7 @@ var Events = []Event{
 	{62, "certificate-issued", Info, Access, "this node issued certificates to a member"},
 	{63, "certificate-renewed", Info, Access, "this node has new certificates"},
 	{65, "authority-made", Notice, Access, "this node made a new authority, which the cluster may choose"},
-	{64, "runner-secret-shared", Notice, Access, "a stored secret was sealed to the key of another node"},
+	{64, "runner-secret-shared", Notice, Access, "a stored secret was sealed to the key of another node, or to the node process for the tie-breaker"},
 	{70, "file-changed", Critical, Host, "a program, agent, unit, key or configuration file was changed, and by no upgrade"},
 	{71, "files-upgraded", Notice, Host, "such files are as a package or an installation has them now"},
 	{72, "anomaly", Error, Host, "a rule has found a series: bad signatures, unknown sources, refusals, fencings, a node or resource that flaps, or dropped records"},

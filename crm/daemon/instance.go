@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/crm/daemon/authority"
 	"github.com/quorate/quorate/crm/daemon/messages"
 	"github.com/quorate/quorate/crm/daemon/peer"
+	"github.com/quorate/quorate/crm/daemon/tiebreaker"
 	"github.com/quorate/quorate/crm/node"
 	"github.com/quorate/quorate/crm/node/controller"
 	"github.com/quorate/quorate/crm/server"
@@ -57,6 +58,8 @@ type instance struct {
 	rotated   uint64 // index of the rotation for which connections were made anew; belongs to runRounds
 	ables     *unrunnable
 	rounds    chan struct{} // asks for a round of the authority
+
+	tieBreaker *tiebreaker.Service
 
 	relay     *relay
 	manualOps *manualOps
@@ -202,6 +205,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.manualOps = newManualOps(d, d.peers)
 	d.requests = newPeerRequests(d, d.peers)
 	d.copies = newAuditCopies(d)
+	d.tieBreaker = newTieBreaker(d)
 	d.loop.byHand = d.manualOps.finished
 	d.alerts = newAlerts(d.name, uint64(incarnation), time.Now(), func(req agents.Request) error {
 		if s, err := d.loop.State(context.Background(), false); err == nil {
@@ -266,6 +270,7 @@ func (d *instance) Run(ctx context.Context) error {
 	group.Go(func() { d.anomalies.Run(ctx) })
 	group.Go(func() { d.tellFiles(ctx) })
 	group.Go(func() { d.testFencing(ctx) })
+	group.Go(func() { d.tieBreaker.Run(ctx) })
 	group.Go(func() { d.ables.Run(ctx) })
 	group.Go(func() { d.watchMissing(ctx) })
 	group.Go(func() { d.watchClock(ctx) })
@@ -558,6 +563,11 @@ func (d *instance) commit(ctx context.Context, e *command.Entry) (uint64, comman
 	}
 	if err := d.loop.awaitQuorum(ctx); err != nil {
 		return 0, command.Outcome{}, err
+	}
+	if e.Kind == command.KindTieBreaker && e.TieBreaker != nil && e.TieBreaker.Settings != nil {
+		if _, err := d.testTieBreaker(ctx, e.TieBreaker.Settings); err != nil {
+			return 0, command.Outcome{}, err
+		}
 	}
 	record, err := d.changes.begin(ctx, e, false)
 	if err != nil {

@@ -56,6 +56,8 @@ type peerRequest struct {
 	Files   bool             `cbor:"151,keyasint,omitempty"` // with its settings
 
 	Incidents bool `cbor:"180,keyasint,omitempty"` // asks for its record of incidents, an incidentsAnswer
+
+	TieBreaker []byte `cbor:"120,keyasint,omitempty"` // a step of a test of the tie-breaker; from feature level 5 on
 }
 
 // timeout is how long a member may take for the answer.
@@ -153,6 +155,9 @@ func (p *peerRequests) others(ctx context.Context) (out []membership.NodeID) {
 func (p *peerRequests) answer(ctx context.Context, from membership.NodeID, m *peerRequest) []byte {
 	if m.Copy != nil {
 		return p.d.copies.Take(ctx, from, m.Copy)
+	}
+	if len(m.TieBreaker) > 0 {
+		return p.d.tieBreaker.Answer(ctx, m.TieBreaker)
 	}
 	if len(m.Copies) > 0 {
 		data, err := p.d.copies.Ask(ctx, m.Copies)

@@ -33,6 +33,7 @@ import (
 	"github.com/quorate/quorate/crm/audit/integrity"
 	"github.com/quorate/quorate/crm/base/version"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/daemon/tiebreaker"
 	"github.com/quorate/quorate/fencing/device"
 )
 
@@ -165,7 +166,8 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	} else if keeper != nil {
 		dog = keeper
 	}
-	run, err := newRunner(p, cfg, launcher, records, dog, log)
+	disks := tiebreaker.NewDisks()
+	run, err := newRunner(p, cfg, launcher, records, dog, disks, log)
 	if err != nil {
 		return err
 	}
@@ -207,12 +209,13 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if keeper != nil {
 		group.Go(func() { keeper.Run(ctx) })
 		if shared, is := dog.(*sbdWatchdog); is {
-			go shared.watch(ctx, &cfg.Watchdog, p, launcher, log.Named("disk")) // not waited for: a disk may hang
+			go shared.watch(ctx, &cfg.Watchdog, p, launcher, disks, log.Named("disk")) // not waited for: a disk may hang
 		} else if cfg.Watchdog.Disk != "" {
 			w, err := cfg.Watchdog.watcher(p, keeper, launcher, log.Named("disk"))
 			if err != nil {
 				return err
 			}
+			disks.Watcher.Store(w)
 			go w.Run(ctx) // not waited for: a disk may hang
 		}
 	}
@@ -375,7 +378,7 @@ func makeFolders(p Paths, cred *subprocess.Credential) error {
 	return nil
 }
 
-func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Queue, dog runner.Watchdog, hc hclog.Logger) (*runner.Runner, error) {
+func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Queue, dog runner.Watchdog, disks *tiebreaker.Disks, hc hclog.Logger) (*runner.Runner, error) {
 	owner := subprocess.Owner{UID: os.Geteuid()}
 	hostname, err := os.Hostname()
 	if err != nil {
@@ -454,7 +457,7 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	if err != nil {
 		return nil, err
 	}
-	return runner.New(runner.Config{Watchdog: dog, Started: started, Fencings: p.fencingsDir(), Host: host, Classes: map[string]agents.Agent{agents.ClassOCF: withBundles(ocfAgent, p, cfg, user), agents.ClassFence: fenceAgent,
+	return runner.New(runner.Config{Watchdog: dog, Disks: disks.Serve, Started: started, Fencings: p.fencingsDir(), Host: host, Classes: map[string]agents.Agent{agents.ClassOCF: withBundles(ocfAgent, p, cfg, user), agents.ClassFence: fenceAgent,
 		agents.ClassLSB: scripts, agents.ClassAlert: alerts, agents.ClassSystemd: units, agents.ClassService: service.New(units, scripts)},
 		MayStart: func(agent agents.Ref, program subprocess.Program) error {
 			return cfg.RequireTested.check(p, agent, program)

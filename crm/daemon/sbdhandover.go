@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/quorate/quorate/agents/subprocess"
+	"github.com/quorate/quorate/crm/daemon/tiebreaker"
 	"github.com/quorate/quorate/fencing/watchdog"
 )
 
@@ -39,7 +40,7 @@ func (d *sbdWatchdog) FeedUntil(until time.Duration) error {
 }
 
 // watch looks at the slot from the first permission on, or at once if an earlier daemon has armed the watchdog.
-func (d *sbdWatchdog) watch(ctx context.Context, c *WatchdogConfig, p Paths, launcher *subprocess.Launcher, log hclog.Logger) {
+func (d *sbdWatchdog) watch(ctx context.Context, c *WatchdogConfig, p Paths, launcher *subprocess.Launcher, disks *tiebreaker.Disks, log hclog.Logger) {
 	if !d.Armed() {
 		select {
 		case <-d.wanted:
@@ -57,5 +58,6 @@ func (d *sbdWatchdog) watch(ctx context.Context, c *WatchdogConfig, p Paths, lau
 		d.Allow(until)
 		looked()
 	}
+	disks.Watcher.Store(w)
 	w.Run(ctx)
 }

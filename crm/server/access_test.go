@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 const accessDoc = `<cib><configuration><crm_config/><nodes/><resources>
@@ -49,6 +50,7 @@ func newFixture(t *testing.T) *fixture {
 	if _, out := f.apply(&command.Entry{Kind: command.KindAccessAdd, AccessAdd: &command.Access{ID: "4f", Name: "ann", Key: []byte("key"), Expires: 1 << 33}}); out.Err != nil {
 		t.Fatal(out.Err)
 	}
+	f.state.TieBreaker = &tiebreak.Settings{Kind: tiebreak.Disk, Disks: []string{"/dev/a"}}
 	f.backend = newFakeBackend(f)
 	f.s, err = New(Config{Policy: &acl.Policy{Admins: []uint32{0}}, Denied: func(what *acl.DeniedError, endpoint string) {
 		f.denied = append(f.denied, what.Identity.User+" "+string(what.Verb)+" "+endpoint)
@@ -155,10 +157,12 @@ func TestAccess_EachEndpoint(t *testing.T) {
 		api.PathTickets: "monitor reader operator fencer admin security auditor",
 		api.PathVerdict: "monitor reader operator fencer admin security auditor", api.PathIncidents: "monitor reader operator fencer admin security auditor",
 		api.PathExplain: "reader operator admin security auditor", api.PathPlan: "reader operator admin security auditor",
+		api.PathTieBreaker: "GET: monitor reader operator fencer admin security auditor; POST: admin", api.PathTieBreakerTest: "admin",
 		api.PathApply: "", // the definition below removes the resources and the roles, which no one role may
 	}
 	bodies := map[string]any{api.PathResourceDo: api.ResourceOrder{Resource: "web", Order: "stop"}, api.PathNodeOrder: api.NodeOrder{Node: "n1", Order: "standby"},
 		api.PathTicketOrder:  api.TicketOrder{Ticket: "t", Order: "grant"},
+		api.PathTieBreaker:   api.TieBreakerSettings{Kind: "disk", Disks: []string{"/dev/b"}},
 		api.PathPlan:         api.Definition{Text: "property maintenance-mode=true", Form: "crm"},
 		api.PathApply:        api.ApplyRequest{Text: "property maintenance-mode=true", Form: "crm", Force: true},
 		api.PathCertificates: api.CertificateRequest{Name: "joe"}, api.PathRevoke: api.RevokeRequest{Of: "ann"}}

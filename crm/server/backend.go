@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 // Backend is the node behind the server. All methods may be called by many goroutines.
@@ -44,6 +45,8 @@ type Backend interface {
 	Decisions(ctx context.Context, most int) ([]api.Decision, error)
 	// Secrets has all nodes try the references of the configuration.
 	Secrets(ctx context.Context) ([]api.SecretCheck, error)
+	// TestTieBreaker tries a tie-breaker from all members that are online, and names them. Propose does that too before it sets one.
+	TestTieBreaker(ctx context.Context, settings *tiebreak.Settings) ([]string, error)
 	// Builds says what the programs of the nodes are made of.
 	Builds(ctx context.Context) ([]api.Build, error)
 	// Machines says what the nodes know of their machines, with files also their settings.

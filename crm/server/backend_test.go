@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/crm/audit"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 // fakeBackend is the node behind the server of a fixture. A test may replace the functions in it; what no test asks
@@ -159,4 +160,8 @@ func (b *fakeBackend) Certify(r api.CertificateRequest) (string, command.Access,
 
 func (b *fakeBackend) View(ctx context.Context, c Confirmation) (*command.State, error) {
 	return b.State(ctx, c != Unconfirmed)
+}
+
+func (b *fakeBackend) TestTieBreaker(context.Context, *tiebreak.Settings) ([]string, error) {
+	return []string{"n1"}, nil
 }

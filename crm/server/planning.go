@@ -110,14 +110,18 @@ func (s *Server) apply(w http.ResponseWriter, r *http.Request, id acl.Identity) 
 		return err
 	}
 	reply := api.ApplyReply{Index: p.Base.State.Index, Plan: p.Plan}
-	if len(p.Edits) == 0 {
+	if p.Count() == 0 {
 		return write(w, r, reply)
 	}
 	if err := p.Check(req.Plan, req.Force); err != nil {
 		return err
 	}
 	change := &command.Config{Changes: p.Edits, Based: editor.Based(p.Base, p.Edits), Message: cmp.Or(req.Reason, "apply a definition"), Force: req.Force}
-	if reply.Index, err = s.submit(r.Context(), id, &command.Entry{Kind: command.KindConfig, Config: change}); err != nil {
+	submit := func(e *command.Entry) (err error) {
+		reply.Index, err = s.submit(r.Context(), id, e)
+		return err
+	}
+	if err := p.Apply(submit, func() error { return submit(&command.Entry{Kind: command.KindConfig, Config: change}) }); err != nil {
 		return err
 	}
 	return write(w, r, reply)

@@ -39,7 +39,7 @@ func (s *Server) public() map[string]handler {
 			}
 			return s.certify(w, r, id)
 		},
-		api.PathIncidents: s.incidents, api.PathTickets: s.tickets,
+		api.PathIncidents: s.incidents, api.PathTickets: s.tickets, api.PathTieBreaker: s.tieBreaker, api.PathTieBreakerTest: s.testTieBreaker,
 
 		api.PathResults: s.results, api.PathVerdict: s.health, api.PathExplain: s.explain, api.PathPlan: s.plan, api.PathApply: s.apply,
 		api.PathAudit: s.records, api.PathTrace: s.traces, api.PathRevoke: s.revoke, api.PathResourceDo: s.order, api.PathNodeOrder: s.order, api.PathTicketOrder: s.order,
@@ -255,7 +255,7 @@ func (s *Server) definition(w http.ResponseWriter, r *http.Request, id acl.Ident
 		if err != nil {
 			return err
 		}
-		data, err := cibtoml.Write(st.Document, cibtoml.Options{})
+		data, err := cibtoml.WriteDefinition(cibtoml.Definition{Document: st.Document, TieBreaker: st.TieBreaker}, cibtoml.Options{})
 		if err != nil {
 			return err
 		}

@@ -107,6 +107,10 @@ var faults = []struct {
 	{"a series of events is going on", alarmed(time.Minute), api.Warning, "status-attr a delete anomaly-fencing-burst", true},
 	{"a series of events is over", alarmed(2 * time.Hour), api.Healthy, "Alarm on a", true},
 	{"a voter is offline", func(c *cluster) { c.inject(simulate.Injection{Down: []string{"c"}}) }, api.Warning, "Quorum is lost if one more", false},
+	{"all nodes reach the tie-breaker", tieBreakerReports("ok"), api.Healthy, "", true},
+	{"a node does not reach the tie-breaker", tieBreakerReports("unreachable"), api.Warning, "b does not reach the tie-breaker", true},
+	{"a disk of the tie-breaker fails", tieBreakerReports("degraded"), api.Warning, "b reaches only a part of the tie-breaker", true},
+	{"a shared disk fails", typed("crm node status-attr b set #shared-disk gone"), api.Warning, "A shared disk fails on b", true},
 	{"an ignored failure is over", ignored("7", "0"), api.Warning, "x runs on a", true},
 
 	{"a service is dead, and its failure ignored", ignored("7"), api.Critical, "because of on-fail=ignore", false},

@@ -25,9 +25,6 @@ func Create(path string, watchdog time.Duration, force bool) (err error) {
 		return err
 	}
 	block := info.Mode().Type() == os.ModeDevice
-	if !block && !info.Mode().IsRegular() {
-		return fmt.Errorf("%s is neither a block device nor a file", path)
-	}
 	flags := 0
 	if block && !force {
 		flags = unix.O_EXCL // fails while the device or a partition of it is mounted, or part of another device (open(2))

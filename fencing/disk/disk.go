@@ -18,6 +18,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"time"
@@ -61,11 +62,16 @@ type Device struct {
 
 // open opens a device past the caches. Files of tests may lie on a file system that cannot do that.
 func open(path string, flags int) (*os.File, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if info.Mode().Type() != os.ModeDevice && !info.Mode().IsRegular() { // to open a watchdog would arm it
+		return nil, fmt.Errorf("%s is neither a block device nor a file", path)
+	}
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_SYNC|unix.O_DIRECT|flags, 0)
-	if errors.Is(err, unix.EINVAL) {
-		if info, serr := os.Stat(path); serr == nil && info.Mode().IsRegular() {
-			f, err = os.OpenFile(path, os.O_RDWR|os.O_SYNC, 0)
-		}
+	if errors.Is(err, unix.EINVAL) && info.Mode().IsRegular() {
+		f, err = os.OpenFile(path, os.O_RDWR|os.O_SYNC, 0)
 	}
 	return f, err
 }
@@ -85,7 +91,7 @@ func Open(path string) (*Device, error) {
 	}
 	d := &Device{file: f, sector: align}
 	head, err := d.read(0)
-	if err == nil && (!bytes.HasPrefix(head, []byte(magic)) || head[8] != 2) {
+	if errors.Is(err, io.EOF) || err == nil && (!bytes.HasPrefix(head, []byte(magic)) || head[8] != 2) {
 		err = fmt.Errorf("%s is no device of sbd: make it one with \"fence_disk create %s\", which destroys what is on it", path, path)
 	}
 	if err != nil {

@@ -21,7 +21,23 @@ const (
 	Arbiter Kind = "arbiter"
 	S3      Kind = "s3"
 	Disk    Kind = "disk"
+	// None is how a definition or a request says that the cluster is to have no tie-breaker. The state never has it.
+	None Kind = "none"
 )
+
+// ArbiterPort is the usual port of an arbiter.
+const ArbiterPort = "5403"
+
+// WithArbiterPort adds the usual port to an address that has none.
+func WithArbiterPort(address string) string {
+	if ip, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil && ip.Is6() {
+		return "[" + ip.String() + "]:" + ArbiterPort
+	}
+	if !strings.Contains(address, ":") {
+		return address + ":" + ArbiterPort
+	}
+	return address
+}
 
 // MaxDisks is the largest number of disks of a tie-breaker.
 const MaxDisks = 3
@@ -39,11 +55,10 @@ type Settings struct {
 	Kind Kind `cbor:"1,keyasint" json:"kind"`
 	// Address is HOST:PORT of an arbiter, or https://HOST[:PORT]/BUCKET[/PREFIX] of a bucket.
 	Address string `cbor:"2,keyasint,omitempty" json:"address,omitempty"`
-	// Secret is ref:store:NAME, for the token of an arbiter or the secret key of a bucket.
+	// Secret is ref:store:NAME, for the token of an arbiter or ACCESS_KEY:SECRET_KEY of a bucket.
 	Secret string `cbor:"3,keyasint,omitempty" json:"secret,omitempty"`
-	// AccessKey and Region are those of a bucket; without a region it is us-east-1.
-	AccessKey string `cbor:"4,keyasint,omitempty" json:"access_key,omitempty"`
-	Region    string `cbor:"5,keyasint,omitempty" json:"region,omitempty"`
+	// Region is that of a bucket; without one it is us-east-1.
+	Region string `cbor:"5,keyasint,omitempty" json:"region,omitempty"`
 	// CA has the authorities of a bucket's server as PEM; without it, those of the machine count.
 	CA string `cbor:"6,keyasint,omitempty" json:"ca,omitempty"`
 	// Disks are one to three devices, by paths that are the same on all nodes.
@@ -55,15 +70,18 @@ func (s *Settings) String() string {
 	if s == nil {
 		return "none"
 	}
-	return string(s.Kind) + " " + s.Address + strings.Join(s.Disks, ", ")
+	return string(s.Kind) + " " + s.Where()
 }
+
+// Where is the address or the disks.
+func (s *Settings) Where() string { return s.Address + strings.Join(s.Disks, " ") }
 
 // Equal reports whether both say the same. Either may be nil.
 func (s *Settings) Equal(o *Settings) bool {
 	if s == nil || o == nil {
 		return s == o
 	}
-	return s.Kind == o.Kind && s.Address == o.Address && s.Secret == o.Secret && s.AccessKey == o.AccessKey && s.Region == o.Region &&
+	return s.Kind == o.Kind && s.Address == o.Address && s.Secret == o.Secret && s.Region == o.Region &&
 		s.CA == o.CA && slices.Equal(s.Disks, o.Disks)
 }
 
@@ -77,7 +95,7 @@ func (s *Settings) SecretName() string {
 
 // Validate checks the form of the settings. Its errors never repeat what may be a secret.
 func (s *Settings) Validate() error {
-	for _, text := range append([]string{string(s.Kind), s.Address, s.AccessKey, s.Region}, s.Disks...) {
+	for _, text := range append([]string{string(s.Kind), s.Address, s.Region}, s.Disks...) {
 		if len(text) > maxSetting || !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }) {
 			return fmt.Errorf("a setting of the tie-breaker has a blank, a control character or more than %d bytes", maxSetting)
 		}
@@ -96,8 +114,20 @@ func (s *Settings) Validate() error {
 		return s.validateBucket()
 	case Disk:
 		return s.validateDisks()
+	case None:
 	}
 	return fmt.Errorf("%q is no kind of tie-breaker: expected %s, %s or %s", s.Kind, Arbiter, S3, Disk)
+}
+
+// ValidateOrNone is Validate for settings that may also be of the kind None.
+func (s *Settings) ValidateOrNone() error {
+	if s.Kind != None {
+		return s.Validate()
+	}
+	if !s.Equal(&Settings{Kind: None}) {
+		return errors.New("the kind none takes no other setting")
+	}
+	return nil
 }
 
 func validPort(text string) bool {
@@ -124,8 +154,6 @@ func (s *Settings) validateBucket() error {
 		return errors.New("the address of a bucket must begin with https, since anybody could forge an answer over http; only a loopback address may use http")
 	case len(s.Disks) > 0:
 		return errors.New("a bucket takes no disks")
-	case s.AccessKey == "":
-		return errors.New("a bucket needs an access key")
 	case s.CA != "" && (len(s.CA) > maxCA || !utf8.ValidString(s.CA) || !strings.Contains(s.CA, "-----BEGIN CERTIFICATE-----") || strings.Contains(s.CA, "PRIVATE KEY")):
 		return fmt.Errorf("the authorities of a bucket must be certificates as PEM, without a private key, and at most %d KiB", maxCA>>10)
 	}

@@ -78,7 +78,7 @@ func (o *Outlook) Notices() []notice {
 	out = append(out, o.missing()...)
 	out = append(out, o.restarts()...)
 	out = append(out, o.work()...)
-	out = append(out, o.settings()...)
+	out = slices.Concat(out, o.tieBreaker(), o.sharedDisks(), o.settings())
 	slices.SortStableFunc(out, func(a, b notice) int {
 		return slices.Index(noticeLevels, a.Level) - slices.Index(noticeLevels, b.Level)
 	})

@@ -22,6 +22,8 @@ type Report struct {
 	Failures  []api.Failure  `json:"failures,omitempty"`
 	Pending   []Pending      `json:"pending,omitempty"`
 	Tickets   []Ticket       `json:"tickets,omitempty"`
+
+	TieBreaker *api.TieBreaker `json:"tie_breaker,omitempty"`
 }
 
 // Pending is an operation that is under way.
@@ -35,7 +37,7 @@ func (o *Outlook) Report(leader string, v *api.Verdict) *Report {
 	r := &Report{Leader: leader, Quorate: o.Quorate, Troubles: o.Troubles(), Health: v.Health, Down: v.Down, Notices: v.Notices, Fencing: c.Options.FencingEnabled,
 		Nodes: []api.Node{}, Resources: []api.Resource{}, Failures: status.ViewFailures(c)}
 	r.Running, r.Services = RunningServices(c)
-	r.Tickets = ticketsOf(c)
+	r.Tickets, r.TieBreaker = ticketsOf(c), o.TieBreaker()
 	if o.State != nil {
 		r.Cluster = o.State.ClusterName()
 		for _, p := range o.State.Pending {

@@ -20,6 +20,7 @@ import (
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
+	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 // Plan is what a change of the configuration would do. As JSON it is what "crm plan -o" saves.
@@ -31,6 +32,8 @@ type Plan struct {
 	Made   time.Time `json:"made"`
 	// Content is Edits, as command.EncodeChanges writes them.
 	Content []byte `json:"content"`
+	// TieBreaker is the one that the cluster is to get; nil = it stays as it is.
+	TieBreaker *tiebreak.Settings `json:"tie_breaker,omitempty"`
 
 	// Edits are the changes to be committed on Base.
 	Base  *editor.Snapshot `json:"-"`

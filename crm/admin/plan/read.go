@@ -45,18 +45,18 @@ func problemList(code, file string, problems []cib.Problem) error {
 
 // Read reads a configuration in any of its forms: XML when it begins with "<", crm statements when its name ends in .crm,
 // and else TOML. The text is UTF-8.
-func (p *Planner) Read(ctx context.Context, name string, text []byte) (doc *cib.Document, warnings []string, err error) {
+func (p *Planner) Read(ctx context.Context, name string, text []byte) (d cibtoml.Definition, warnings []string, err error) {
 	switch {
 	case bytes.HasPrefix(bytes.TrimSpace(text), []byte("<")):
 		var problems []cib.Problem
-		doc, problems, err = cibxml.Read(text)
+		d.Document, problems, err = cibxml.Read(text)
 		for _, x := range problems {
 			warnings = append(warnings, name+": "+x.String())
 		}
 	case HasExtension(name, ".crm"):
-		doc, err = p.statements(ctx, string(text))
+		d.Document, err = p.statements(ctx, string(text))
 	default:
-		doc, err = cibtoml.Read(text, p.Agents.TOMLOptions(ctx))
+		d, err = cibtoml.ReadDefinition(text, p.Agents.TOMLOptions(ctx))
 	}
 	if list, ok := errors.AsType[cibtoml.Errors](err); ok {
 		var errs []error
@@ -67,15 +67,15 @@ func (p *Planner) Read(ctx context.Context, name string, text []byte) (doc *cib.
 			}
 			errs = append(errs, errors.New(line))
 		}
-		return nil, nil, &admin.Error{Code: "invalid", Err: admin.Join(errs...)}
+		return d, nil, &admin.Error{Code: "invalid", Err: admin.Join(errs...)}
 	}
 	if err != nil {
-		return nil, nil, admin.Failf("bad-text", "%s: %w", name, err)
+		return d, nil, admin.Failf("bad-text", "%s: %w", name, err)
 	}
-	if DefinesNothing(doc) { // whoever wrote it hardly meant to delete everything
-		return nil, warnings, Empty(name)
+	if DefinesNothing(d.Document) && d.TieBreaker == nil { // whoever wrote it hardly meant to delete everything
+		return d, warnings, Empty(name)
 	}
-	return doc, warnings, nil
+	return d, warnings, nil
 }
 
 // Empty is the error about a text that defines nothing.
@@ -112,11 +112,11 @@ func (p *Planner) Text(ctx context.Context, base *editor.Snapshot, name string, 
 	if err != nil {
 		return nil, admin.Failf("bad-text", "%s: %w", name, err)
 	}
-	doc, warnings, err := p.Read(ctx, name, text)
+	d, warnings, err := p.Read(ctx, name, text)
 	if err != nil {
 		return nil, err
 	}
-	made, err := p.Make(ctx, base, p.AsWritten(ctx, base, doc, name), name, name)
+	made, err := p.Define(ctx, base, d, name, name, name)
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,9 @@ func Saved(name string, data []byte) (*Plan, error) {
 	if p.Format != format {
 		return nil, admin.Failf("no-plan", "%s is no saved plan: its format is %q, this build knows %q", name, p.Format, format)
 	}
+	if len(p.Content) == 0 && p.TieBreaker != nil {
+		return p, nil
+	}
 	var err error
 	if p.Edits, err = command.DecodeChanges(p.Content); err != nil {
 		return nil, admin.Failf("no-plan", "%s: the content of the plan cannot be read: %w", name, err)
@@ -46,8 +49,11 @@ func (p *Planner) Renew(ctx context.Context, base *editor.Snapshot, saved *Plan,
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	now, err := p.Make(ctx, base, doc, saved.Source, "")
-	if err != nil || len(now.Edits) == 0 || now.ID == saved.ID {
-		return now, err
+	if err != nil {
+		return nil, err
+	}
+	if now.wantTieBreaker(saved.TieBreaker); now.Count() == 0 || now.ID == saved.ID {
+		return now, nil
 	}
 	lines := []string{fmt.Sprintf("plan %s no longer holds: the cluster has changed since it was made", saved.ID)}
 	lines = append(lines, unlike("change", saved.Changes, now.Changes)...)

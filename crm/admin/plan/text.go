@@ -34,7 +34,7 @@ func (p *Plan) String() string {
 		}
 	}
 	warnings := p.Warnings()
-	if len(p.Edits) == 0 {
+	if p.Count() == 0 {
 		b.WriteString("Nothing to change.\n")
 		list("\nWarnings:", "  ! ", warnings)
 		return b.String()

@@ -3,6 +3,7 @@ package security
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/options"
@@ -59,13 +60,14 @@ var lints = []struct {
 		return when(options.Enabled(f.State.Document, f.Now, "maintenance-mode"), "the cluster is in maintenance")
 	}},
 	{"one-link", Medium, "the loss of one cable or switch cuts a node off, and it is fenced", "crm export site.toml ; add a link under [nodes.NAME] ; crm apply site.toml", links},
+	{"no-tie-breaker", Low, "two nodes that lose each other must race to fence, and one of them has to wait out a head start", "crm cluster tie-breaker add arbiter|s3|disk ...", withoutTieBreaker},
 	{"no-power-fencing", Low, "a virtual machine that was paused still writes for a moment when it is resumed: virtual machines need a power fence device", "crm configure primitive NAME stonith:AGENT ... ; with the agent of the hypervisor or cloud", fencedByTimeAlone},
 	{"no-alert", Low, "failures and alarms wait until somebody looks", "crm configure alert NAME PROGRAM", unalerted},
 	{"no-roles", Low, "whoever works as root can do anything", "crm configure acl_target USER operator", roles},
 	{"unused-secret", Low, "it is kept for a rollback, and goes into each backup", "crm secret rm NAME", func(f *Facts) (wrong []string) {
 		used := cib.SecretReferences(&f.State.Document.Config)
 		for _, s := range f.State.Secrets {
-			wrong = append(wrong, when(!slices.Contains(used, cib.ReferencePrefix+"store:"+s.Name), "nothing refers to "+s.Name)...)
+			wrong = append(wrong, when(!slices.Contains(used, cib.ReferencePrefix+"store:"+s.Name) && s.Name != f.State.TieBreaker.SecretName(), "nothing refers to "+s.Name)...)
 		}
 		return wrong
 	}},
@@ -96,6 +98,17 @@ func Weaknesses() (list []Weakness) {
 		list = append(list, Weakness{Rule: l.rule, Severity: l.severity, Why: l.why, Mend: l.mend})
 	}
 	return list
+}
+
+// withoutTieBreaker finds clusters in which exactly two nodes may vote, and nothing else does.
+func withoutTieBreaker(f *Facts) []string {
+	voters := 0
+	for i := range f.State.Document.Config.Nodes {
+		if n := &f.State.Document.Config.Nodes[i]; command.FullNode(n) && !strings.EqualFold(n.Voter, "no") {
+			voters++
+		}
+	}
+	return when(voters == 2 && f.State.TieBreaker == nil, "the cluster has two voters and no tie-breaker")
 }
 
 // fencedByTimeAlone finds clusters in which nothing but watchdogs, with or without a shared disk, ends a lost node.

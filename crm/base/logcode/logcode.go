@@ -60,6 +60,8 @@ var Codes = []Code{
 	{"quorum-lost", "This node hears no leader with a majority, and follows no-quorum-policy.", "`crm cluster status` says who is missing.", []string{"no leader with quorum", "cannot stop without quorum"}},
 	{"self-fencing", "This node ends itself, because the others take it for off or cannot count on it.", "`crm fence history` on another node says why. If a device reported success, check its wiring with `crm fence test`.",
 		[]string{"this node was fenced", "the machine was not reset", "this one has to end", "has not counted on this node"}},
+	{"tie-breaker-trouble", "This node does not reach the tie-breaker, or only a part of it. Services are not affected.", "`crm cluster tie-breaker test` names the cause. See docs/operating/tie-breaker.md.",
+		[]string{"the tie-breaker does not work"}},
 	{"watchdog-trouble", "The watchdog or the shared disk does not work as configured: the machine may be reset, or fail to be.", "Check the devices under `[watchdog]` in quorated.toml. See docs/operating/fencing.md.",
 		[]string{"the watchdog", "the shared disk"}},
 	{"tools-missing", "Agents do not find crm_attribute and the other tools by which they talk to the cluster.", "Put `crm` beside `quorated`, or set `tool-dir` in quorated.toml, and restart the daemon.",

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 // Options are options of reading and writing.
@@ -54,9 +55,15 @@ func (e Errors) Error() string {
 // is wrong gives an error of type Errors with a place and a key path for each problem, and no document.
 // References are not checked: see cib.Check.
 func Read(data []byte, o Options) (*cib.Document, error) {
+	d, err := ReadDefinition(data, o)
+	return d.Document, err
+}
+
+// ReadDefinition is Read with what the text says beside the configuration.
+func ReadDefinition(data []byte, o Options) (Definition, error) {
 	root, problem := parse(data)
 	if problem != nil {
-		return nil, Errors{*problem}
+		return Definition{}, Errors{*problem}
 	}
 	doc := &cib.Document{}
 	r := &run{reading: true, options: o, templates: map[string]*cib.Resource{}}
@@ -67,9 +74,9 @@ func Read(data []byte, o Options) (*cib.Document, error) {
 	c.done()
 	if len(r.problems) > 0 {
 		slices.SortStableFunc(r.problems, func(a, b cib.Problem) int { return byPosition(a.Pos, b.Pos) })
-		return nil, Errors(r.problems)
+		return Definition{}, Errors(r.problems)
 	}
-	return doc, nil
+	return Definition{doc, d.tieBreaker}, nil
 }
 
 func byPosition(a, b cib.Pos) int {
@@ -81,6 +88,12 @@ func byPosition(a, b cib.Pos) int {
 // parameters of fence devices, which means nothing. An error names what TOML cannot say, such as two
 // resources of one id.
 func Write(doc *cib.Document, o Options) ([]byte, error) {
+	return WriteDefinition(Definition{Document: doc}, o)
+}
+
+// WriteDefinition is Write with what stands beside the configuration.
+func WriteDefinition(def Definition, o Options) ([]byte, error) {
+	doc := def.Document
 	canonical := cib.Canonical(doc)
 	r := &run{options: o, templates: map[string]*cib.Resource{}}
 	for _, t := range canonical.Config.Resources {
@@ -88,7 +101,7 @@ func Write(doc *cib.Document, o Options) ([]byte, error) {
 			r.templates[t.ID] = t
 		}
 	}
-	d := documentCodec{codec: &codec{run: r, n: newTable()}, config: &canonical.Config}
+	d := documentCodec{codec: &codec{run: r, n: newTable()}, config: &canonical.Config, tieBreaker: def.TieBreaker}
 	if s, ok := cib.ParseSchema(doc.Head.ValidateWith); ok && s.Before(cib.Schema{Major: 3}) {
 		root := newTable()
 		root.set("schema", &node{kind: kindText, text: doc.Head.ValidateWith})
@@ -103,8 +116,9 @@ func Write(doc *cib.Document, o Options) ([]byte, error) {
 
 type documentCodec struct {
 	*codec
-	config *cib.Configuration
-	out    printer
+	config     *cib.Configuration
+	tieBreaker *tiebreak.Settings
+	out        printer
 
 	written map[string]bool // ids of resources
 }
@@ -140,6 +154,9 @@ func (d *documentCodec) write() {
 	}
 	if c.Cluster.Ports != (cib.PortSettings{}) {
 		d.emit("[ports]", func(k *codec) { k.ports(&c.Cluster.Ports) })
+	}
+	if d.tieBreaker != nil {
+		d.emit("[tie-breaker]", func(k *codec) { k.tieBreaker(d.tieBreaker) })
 	}
 	for i := range properties {
 		d.emit("[[property-sets]]", func(k *codec) { k.set(i, &properties[i], propertySetForm) })
@@ -492,6 +509,10 @@ func (d *documentCodec) read() {
 	})
 	k.sub("timing", false, func(k *codec) { k.timing(&c.Cluster.Timing) })
 	k.sub("ports", false, func(k *codec) { k.ports(&c.Cluster.Ports) })
+	k.sub("tie-breaker", false, func(k *codec) {
+		d.tieBreaker = &tiebreak.Settings{}
+		k.tieBreaker(d.tieBreaker)
+	})
 	k.named("nodes", func(k *codec, name string) {
 		n := cib.Node{Name: name}
 		k.node(&n)

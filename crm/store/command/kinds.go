@@ -262,7 +262,7 @@ var Kinds = []KindInfo{
 		},
 		audit: func(e *Entry, data map[string]any) { data["name"] = e.FencingCleanup.Node }},
 	{Kind: KindTieBreaker, Level: Level5, Name: "tie-breaker", Verb: acl.ClusterRecover,
-		needs: func(_ *State, e *Entry) []acl.Need { return TieBreakerNeeds(e.TieBreaker.Settings) },
+		needs: func(_ *State, e *Entry) []acl.Need { return tieBreakerNeeds(e.TieBreaker.Settings) },
 		body:  func(e *Entry) bool { return e.TieBreaker != nil },
 		apply: func(n *State, e *Entry, _ *Outcome) error { return n.setTieBreaker(e.TieBreaker) },
 		audit: func(e *Entry, data map[string]any) { data["name"] = e.TieBreaker.Settings.String() }},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/crm/acl"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/membership/tiebreak"
 )
 
@@ -14,8 +15,40 @@ type TieBreakerChange struct {
 	Settings *tiebreak.Settings `cbor:"1,keyasint,omitempty"`
 }
 
-// TieBreakerNeeds lists the rights that it takes to set or to try a tie-breaker. It decides which node continues without a majority.
-func TieBreakerNeeds(settings *tiebreak.Settings) []acl.Need {
+// SetTieBreaker returns the entry that gives the cluster these settings. Those of the kind tiebreak.None remove the tie-breaker.
+func SetTieBreaker(settings *tiebreak.Settings) *Entry {
+	if settings.Kind == tiebreak.None {
+		settings = nil
+	}
+	return &Entry{Kind: KindTieBreaker, TieBreaker: &TieBreakerChange{Settings: settings}}
+}
+
+// TieBreakerAttribute is the transient attribute by which a member reports whether it reaches the tie-breaker: ReachOK, or one of the other
+// two with ": " and the problem.
+const TieBreakerAttribute = "#tie-breaker"
+
+// How a member reaches the tie-breaker.
+const (
+	ReachOK       = "ok"
+	ReachDegraded = "degraded"
+	ReachNone     = "unreachable"
+)
+
+// SharedDiskAttribute is the transient attribute by which a member reports what is wrong with the disks by which it is fenced.
+const SharedDiskAttribute = "#shared-disk"
+
+// Reported returns a transient attribute of a node; "" = it has none of that name.
+func (s *State) Reported(node, name string) string {
+	st := s.Document.Status.Node(node)
+	if st == nil {
+		return ""
+	}
+	text, _ := cib.Value(st.Attributes, name)
+	return text
+}
+
+// tieBreakerNeeds lists the rights that it takes to set a tie-breaker. It decides which node continues without a majority.
+func tieBreakerNeeds(settings *tiebreak.Settings) []acl.Need {
 	needs := []acl.Need{{Verb: acl.ClusterRecover}}
 	if name := settings.SecretName(); name != "" {
 		needs = append(needs, on(acl.SecretRefer, "store:"+name)...)

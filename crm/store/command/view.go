@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/options"
+	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 // PolicyDocument returns the document as a decision sees it: with the claims that the history lacks, the operations under way as
@@ -134,7 +135,7 @@ func (s *State) Configuration() *State {
 	doc := *s.Document
 	doc.Status = cib.Status{}
 	return &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Document: &doc,
-		Revision: s.Revision, Objects: s.Objects}
+		Revision: s.Revision, Objects: s.Objects, TieBreaker: s.TieBreaker}
 }
 
 // Attribute is what AttributeValues needs for one transient node attribute, and nothing else.
@@ -198,6 +199,9 @@ func (s *State) Status() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: slices.Clone(s.Members),
 		Revision: s.Revision, Transition: s.Transition, StatusRevision: s.StatusRevision, Links: s.Links, Document: StatusDocument(s.Document),
 		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover, Remotes: s.remotesWithoutKeys()}
+	if t := s.TieBreaker; t != nil {
+		out.TieBreaker = &tiebreak.Settings{Kind: t.Kind, Address: t.Address, Disks: t.Disks}
+	}
 	for i := range out.Members {
 		out.Members[i].Key, out.Members[i].Seal = nil, nil
 	}

@@ -26,11 +26,11 @@ import (
 
 // readConfig reads a configuration in any of its forms: XML when it begins with "<", crm statements in files
 // called .crm, else TOML. Of a folder all TOML files are read as one, by name.
-func (s *Shell) readConfig(ctx context.Context, name string) (*cib.Document, error) {
+func (s *Shell) readConfig(ctx context.Context, name string) (out cibtoml.Definition, err error) {
 	if st, err := os.Stat(name); err == nil && st.IsDir() {
 		entries, err := os.ReadDir(name)
 		if err != nil {
-			return nil, err
+			return out, err
 		}
 		var files []string
 		for _, e := range entries {
@@ -42,27 +42,34 @@ func (s *Shell) readConfig(ctx context.Context, name string) (*cib.Document, err
 			s.warn("%s: folders in a folder are not read", filepath.Join(name, sub))
 		}
 		if len(files) == 0 {
-			return nil, failf("bad-file", "%s holds no .toml file", name)
+			return out, failf("bad-file", "%s holds no .toml file", name)
 		}
 		sort.Strings(files)
-		out := &cib.Document{}
+		out.Document = &cib.Document{}
 		from := make(map[string]string)
 		for _, f := range files {
-			doc, err := s.readConfig(ctx, f)
+			d, err := s.readConfig(ctx, f)
 			if err != nil {
-				return nil, err
+				return out, err
 			}
+			if d.TieBreaker != nil {
+				if out.TieBreaker != nil {
+					return out, failf("bad-text", "%s: [tie-breaker] stands in another file of the folder already", f)
+				}
+				out.TieBreaker = d.TieBreaker
+			}
+			doc := d.Document
 			for _, c := range cib.Diff(&cib.Document{}, doc) {
 				if other := from[c.Key()]; other != "" {
-					return nil, failf("bad-text", "%s: %s stands in %s already; an object belongs into one file of the folder", f, strings.TrimSpace(c.Key()), other)
+					return out, failf("bad-text", "%s: %s stands in %s already; an object belongs into one file of the folder", f, strings.TrimSpace(c.Key()), other)
 				}
 				from[c.Key()] = f
 			}
-			merged, err := cib.Apply(out, cib.Diff(&cib.Document{}, doc))
+			merged, err := cib.Apply(out.Document, cib.Diff(&cib.Document{}, doc))
 			if err != nil {
-				return nil, fmt.Errorf("%s: %w", f, err)
+				return out, fmt.Errorf("%s: %w", f, err)
 			}
-			out = merged
+			out.Document = merged
 		}
 		return out, nil
 	}
@@ -80,16 +87,16 @@ func saysNothing(text []byte) bool {
 }
 
 // readFile reads a configuration in one file.
-func (s *Shell) readFile(ctx context.Context, name string) (*cib.Document, error) {
+func (s *Shell) readFile(ctx context.Context, name string) (cibtoml.Definition, error) {
 	data, err := s.readText(name)
 	if err != nil {
-		return nil, err
+		return cibtoml.Definition{}, err
 	}
-	doc, warnings, err := s.planner().Read(ctx, name, data)
+	d, warnings, err := s.planner().Read(ctx, name, data)
 	for _, text := range warnings {
 		s.warn("%s", text)
 	}
-	return doc, explain(err)
+	return d, explain(err)
 }
 
 func (s *Shell) cmdExport(c *call) error {
@@ -163,7 +170,7 @@ func (s *Shell) cmdExport(c *call) error {
 	case "crm":
 		text = cibcrm.Print(&snap.Doc.Config, cibcrm.PrintOptions{})
 	default:
-		data, err := cibtoml.Write(snap.Doc, s.catalog().TOMLOptions(c.ctx))
+		data, err := cibtoml.WriteDefinition(plan.DefinitionOf(snap), s.catalog().TOMLOptions(c.ctx))
 		if err != nil {
 			return err
 		}

@@ -43,6 +43,7 @@ func clusterLevel() *level {
 		{name: "upgrade", args: "[status | plan | node [NODE] | finish] [--timeout TIME] [--output text|json]", example: "crm cluster upgrade node beta",
 			help: "exchange the version node by node: what would move, one node emptied and waited for, and the end of the way back", run: (*Shell).cmdClusterUpgrade},
 		{name: "watchdog", json: true, args: "test", example: "crm cluster watchdog test", help: "say what the watchdogs of the nodes would do, without doing it", run: (*Shell).cmdWatchdog},
+		tieBreakerRow(),
 		{name: "firewall", args: "[--format nftables|iptables|firewalld] [--join ADDRESS|NETWORK]...", example: "crm cluster firewall | nft -f -",
 			help: "print rules that let only the nodes to the ports of the cluster, and those that are to join", run: (*Shell).cmdFirewall},
 		{name: "enable", args: "[--all | NODE ...]", example: "crm cluster enable --all", help: "start the daemon at boot; on other nodes by ssh", run: (*Shell).cmdEnable},
@@ -89,8 +90,12 @@ func (s *Shell) cmdInit(c *call) error {
 	doc := &cib.Document{Config: cib.Configuration{ResourceDefaults: []cib.AttributeSet{{ID: "rsc-options",
 		Pairs: []cib.NVPair{{ID: "rsc-options-resource-stickiness", Name: "resource-stickiness", Value: "1"}}}}}}
 	if j.config != "" {
-		if doc, err = s.readConfig(c.ctx, j.config); err != nil {
+		d, err := s.readConfig(c.ctx, j.config)
+		if err != nil {
 			return err
+		}
+		if doc = d.Document; d.TieBreaker != nil {
+			s.warn("[tie-breaker] is left out, since it must be tested from both nodes: run \"crm apply %s\" when the other one has joined", j.config)
 		}
 	}
 	req.Config = cibxml.Write(doc, cibxml.Options{NoStatus: true})

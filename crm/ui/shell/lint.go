@@ -74,8 +74,12 @@ func (s *Shell) cmdLint(c *call) error {
 // toLint reads a file, or else the configuration in use with the stored secrets.
 func (s *Shell) toLint(ctx context.Context, file string) (*command.State, error) {
 	if file != "" {
-		doc, err := s.readConfig(ctx, file)
-		return &command.State{Document: doc}, err
+		d, err := s.readConfig(ctx, file)
+		st := &command.State{Document: d.Document}
+		if d.TieBreaker != nil {
+			st.TieBreaker = command.SetTieBreaker(d.TieBreaker).TieBreaker.Settings
+		}
+		return st, err
 	}
 	snap, err := s.load(ctx)
 	if err != nil {
@@ -83,7 +87,7 @@ func (s *Shell) toLint(ctx context.Context, file string) (*command.State, error)
 	}
 	st := &command.State{Document: snap.Doc}
 	if snap.State != nil {
-		st.Secrets = snap.State.Secrets
+		st.Secrets, st.TieBreaker = snap.State.Secrets, snap.State.TieBreaker
 	}
 	return st, nil
 }

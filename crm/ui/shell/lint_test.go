@@ -23,6 +23,7 @@ acl_target joe operator
 		"fencing":           "property stonith-enabled=false",
 		"startup-fencing":   "property startup-fencing=false",
 		"quorum":            "property no-quorum-policy=ignore",
+		"no-tie-breaker":    "node a1\nnode b1",
 		"maintenance":       "property maintenance-mode=true",
 		"ignored-stop":      "op_defaults on-fail=ignore",
 		"open-secret":       "alert sms /bin/true attributes password=x",

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // planner makes plans for what the shell works on.
@@ -85,7 +86,7 @@ func (s *Shell) planFile(ctx context.Context, name string) (*plan.Plan, error) {
 	if st, err := os.Stat(name); err == nil && st.IsDir() {
 		text = "" // the object names its file well enough
 	}
-	p, err := s.planner().Make(ctx, base, s.planner().AsWritten(ctx, base, file, name), filepath.Base(name), text)
+	p, err := s.planner().Define(ctx, base, file, name, filepath.Base(name), text)
 	return p, explain(err)
 }
 
@@ -206,9 +207,9 @@ func (s *Shell) cmdApply(c *call) error {
 	return s.carryOut(c, p, o, "crm apply "+name)
 }
 
-// carryOut applies a plan that was confirmed, by its id, by --yes or by a person. command is what to type again.
-func (s *Shell) carryOut(c *call, p *plan.Plan, o *planOptions, command string) error {
-	if len(p.Edits) == 0 {
+// carryOut applies a plan that was confirmed, by its id, by --yes or by a person. again is what to type again.
+func (s *Shell) carryOut(c *call, p *plan.Plan, o *planOptions, again string) error {
+	if p.Count() == 0 {
 		s.printf("%s", p)
 		return nil
 	}
@@ -227,7 +228,7 @@ func (s *Shell) carryOut(c *call, p *plan.Plan, o *planOptions, command string) 
 		}
 	default:
 		s.printf("%s", p)
-		return hint(fmt.Errorf("%s asks before it changes anything, and nobody is there to answer", c.cmd.name), "%s --yes, or %s --plan %s, which refuses when the plan is another one by then", command, command, p.ID)
+		return hint(fmt.Errorf("%s asks before it changes anything, and nobody is there to answer", c.cmd.name), "%s --yes, or %s --plan %s, which refuses when the plan is another one by then", again, again, p.ID)
 	}
 	if o.message == "" {
 		o.message = "crm " + c.cmd.name + " " + p.Source
@@ -237,10 +238,11 @@ func (s *Shell) carryOut(c *call, p *plan.Plan, o *planOptions, command string) 
 			return err
 		}
 	}
-	if err := s.store(c.ctx, p.Base, p.Edits, o.message, s.opts.force); err != nil {
+	propose := func(e *command.Entry) error { return explain(s.cluster().Propose(c.ctx, e)) }
+	if err := p.Apply(propose, func() error { return s.store(c.ctx, p.Base, p.Edits, o.message, s.opts.force) }); err != nil {
 		return err
 	}
-	s.printf("Applied: %s.\n", counted(len(p.Edits)))
+	s.printf("Applied: %s.\n", counted(p.Count()))
 	if s.opts.wait {
 		return s.waitIdle(c.ctx, 0)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
@@ -108,7 +109,10 @@ func (s *Shell) cmdDiffRevisions(c *call) error {
 		if err != nil {
 			return err
 		}
-		from, to = base.Doc, s.planner().AsWritten(c.ctx, base, file, c.args[0])
+		from, to = base.Doc, s.planner().AsWritten(c.ctx, base, file.Document, c.args[0])
+		if file.TieBreaker != nil && !file.TieBreaker.Equal(plan.DefinitionOf(base).TieBreaker) {
+			s.info("[tie-breaker] is not compared: \"crm plan\" shows its change")
+		}
 	default:
 		if from, err = s.revision(c.ctx, c, c.args[0]); err != nil {
 			return err

@@ -237,7 +237,11 @@ func (s *Shell) showStatus(ctx context.Context, r *statusRequest) error {
 	case r.simple:
 		return s.statusSimple(cluster, look.Faults(verdict))
 	default:
-		s.statusText(cluster, snap, leader, quorate, look.Troubles(), verdict, r)
+		lines := look.Troubles()
+		if t := look.TieBreaker(); t != nil {
+			lines = slices.Insert(lines, 0, health.DescribeTieBreaker(t))
+		}
+		s.statusText(cluster, snap, leader, quorate, lines, verdict, r)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/plan"
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib/cibtoml"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // definitionName stands for the text of the editor in messages.
@@ -39,7 +40,7 @@ func (s *Server) load(ctx context.Context) (*editing, error) {
 	if e.base, err = e.live.Fetch(ctx, !l.Quorate || l.Leader == ""); err != nil {
 		return nil, err
 	}
-	text, err := cibtoml.Write(e.base.Doc, catalog.TOMLOptions(ctx))
+	text, err := cibtoml.WriteDefinition(plan.DefinitionOf(e.base), catalog.TOMLOptions(ctx))
 	e.text = string(text)
 	return e, err
 }
@@ -97,13 +98,17 @@ func (s *Server) applyDefinition(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(p.Edits) == 0 {
+	if p.Count() == 0 {
 		return map[string]string{"text": p.String()}, nil
 	}
 	if err := p.Check(in.Plan, false); err != nil {
 		return nil, err
 	}
-	if err := e.live.Commit(r.Context(), p.Base, p.Edits, editor.Options{Message: "by the web page"}); err != nil {
+	propose := func(entry *command.Entry) error { return admin.Connect(s.client).Propose(r.Context(), entry) }
+	commit := func() error {
+		return e.live.Commit(r.Context(), p.Base, p.Edits, editor.Options{Message: "by the web page"})
+	}
+	if err := p.Apply(propose, commit); err != nil {
 		return nil, err
 	}
 	return map[string]string{"text": "Applied:\n  " + strings.Join(p.Changes, "\n  ")}, nil

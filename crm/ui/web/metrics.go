@@ -123,6 +123,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	tickets(out, view)
 	configuration(out, st)
 	votes(out, l, st)
+	tieBreaker(out, l, st)
 	own(out, l, st)
 	if !c.Remote {
 		backup(ctx, out, c.Client, l.Node)

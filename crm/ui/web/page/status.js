@@ -9,6 +9,7 @@ import { agentName, isDevice, nodesOf, primitives, stateOf } from './resources.j
 import { details, live } from './store.js';
 import { serviceTable } from './table.js';
 import { ticketCard } from './tickets.js';
+import { tieBreakerCard } from './tiebreaker.js';
 import { moments, timeline } from './timeline.js';
 import { button, card, empty, icon, loaded, pill, serviceLink } from './widgets.js';
 
@@ -70,6 +71,7 @@ export default function view(root) {
         h('div.stack', nodeCards(status), services(status.resources.filter(r => !isDevice(r)), status, filter)),
         h('div.stack.side',
           ticketCard(status),
+          tieBreakerCard(status),
           card('Fence devices', null, devices(status.resources.filter(isDevice), status, filter)),
           card('Links', null, linkMap()),
           card('Recent events', h('a', { href: '/history' }, 'History'), loaded(moments(), list => timeline(list.slice(0, EVENTS), true))))));
