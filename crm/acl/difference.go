@@ -225,7 +225,7 @@ func operated(before, after *cib.Resource) (out []Need) {
 		old := was[r.ID]
 		if old.role != s.role {
 			verb := ResourceStart
-			if strings.EqualFold(s.role, "Stopped") {
+			if cib.RoleOf(s.role) == cib.RoleStopped {
 				verb = ResourceStop
 			}
 			out = append(out, Need{verb, in})
@@ -318,7 +318,7 @@ func (d *Difference) within(id string) Object { return Within(d.After, id) }
 
 // Within names a resource and what it is part of.
 func Within(doc *cib.Document, id string) Object {
-	base, _, _ := strings.Cut(id, ":") // an instance of a clone
+	base := cib.WithoutInstance(id) // an instance of a clone
 	out := Object{base}
 	if doc == nil {
 		return out

@@ -51,7 +51,7 @@ func (x *effects) ranked() bool { return x.after.mayBeOther("placement-strategy"
 
 // operationNeeds does the same for a changed attribute of an operation; task "" = of any operation.
 func (x *effects) operationNeeds(owner, task, name string, values []string) {
-	stop := task == "stop" || task == ""
+	stop := task == cib.OpStop || task == ""
 	for _, value := range values {
 		switch {
 		case name == "on-fail":
@@ -74,8 +74,8 @@ func (x *effects) onFailNeeds(owner, task, value string) {
 	why := "on-fail=" + value + " of " + owner + " acts on the whole node"
 	switch {
 	case value == "", oneOf(value, harmlessOnStop...):
-	case task != "stop" && oneOf(value, "stop", "demote"):
-	case task != "stop" && oneOf(value, "standby"):
+	case task != cib.OpStop && oneOf(value, "stop", "demote"):
+	case task != cib.OpStop && oneOf(value, "standby"):
 		x.need(NodeStandby, nil, why)
 	default:
 		x.need(FenceRequest, nil, why)
@@ -89,7 +89,7 @@ func optionsOf(op *cib.Operation) settings { return settings{}.attributes(op.Ext
 func stopIsHarmless(r *cib.Resource) (harmless bool) {
 	for i := range r.Operations.List {
 		op := &r.Operations.List[i]
-		if op.Name != "stop" {
+		if op.Name != cib.OpStop {
 			continue
 		}
 		options := optionsOf(op)
@@ -125,7 +125,7 @@ func FailureNeeds(doc *cib.Document, resource string) []Need {
 		}
 	}
 	for _, value := range values {
-		x.onFailNeeds(resource, "monitor", value)
+		x.onFailNeeds(resource, cib.OpMonitor, value)
 	}
 	var out []Need
 	for _, n := range x.needs {

@@ -53,14 +53,14 @@ var reached = map[string]string{"start": "started", "migrate_from": "started", "
 // stateAfter is the state in which an operation leaves its resource; "" = as it was.
 func stateAfter(o *cib.HistoryOp) string {
 	rc, status := agents.ExitCode(o.RC), agents.Status(o.Status)
-	probe := o.Operation == "monitor" && o.Interval == 0
+	probe := o.Operation == cib.OpMonitor && o.Interval == 0
 	switch {
-	case o.Status < 0 || status == agents.StatusCancelled || o.Operation == "notify":
+	case o.Status < 0 || status == agents.StatusCancelled || o.Operation == cib.OpNotify:
 		return ""
 	case probe && (rc == agents.RCNotInstalled || status == agents.StatusNotInstalled):
 		return "stopped"
 	case status != agents.StatusDone:
-	case o.Operation == "monitor":
+	case o.Operation == cib.OpMonitor:
 		// A probe asks how things are, so each clear answer is right.
 		if found := monitored[rc]; found != "" && (probe || found == monitored[agents.ExitCode(max(values.ExpectedRC(o), 0))]) {
 			return found

@@ -601,7 +601,7 @@ func (k *checker) primitive(r *Resource, where string) {
 		at := key{op.Name, ms}
 		if other := seen[at]; other != nil && op.Name != "" {
 			hint := "remove one of them"
-			if a, _ := attrValue(op.Extra, "role"); op.Name == "monitor" {
+			if a, _ := attrValue(op.Extra, "role"); op.Name == OpMonitor {
 				if b, _ := attrValue(other.Extra, "role"); a != b {
 					hint = "give the monitors of different roles different intervals, such as 10s and 11s"
 				}

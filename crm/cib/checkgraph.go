@@ -240,7 +240,7 @@ func (k *checker) banned() {
 	last := make(map[string]*Constraint)
 	for i := range k.c.Constraints {
 		c := &k.c.Constraints[i]
-		if c.Kind != Location || c.Node == "" || c.Role != "" && !strings.EqualFold(c.Role, "Started") || c.Resource == "" {
+		if c.Kind != Location || c.Node == "" || c.Role != "" && RoleOf(c.Role) != RoleStarted || c.Resource == "" {
 			continue
 		}
 		if s, err := ParseScore(c.Score); err != nil || s > -Infinity {

@@ -33,7 +33,7 @@ func (h *ResourceHistory) Active() bool {
 	newest := slices.MaxFunc(h.Operations, func(a, b HistoryOp) int { return cmp.Compare(a.CallID, b.CallID) })
 	switch newest.RC {
 	case 0, 8, 190, 191: // success, promoted, and both degraded
-		return newest.Operation != "stop" && newest.Operation != "migrate_to"
+		return newest.Operation != OpStop && newest.Operation != OpMigrateTo
 	}
 	return false
 }

@@ -30,16 +30,24 @@ func (r Role) String() string {
 // ParseRole reads a role in any case, also under the old names Master and Slave. Other text is an error
 // with RoleUnknown.
 func ParseRole(text string) (Role, error) {
+	if role := RoleOf(text); role != RoleUnknown || strings.EqualFold(text, role.String()) {
+		return role, nil
+	}
+	return RoleUnknown, fmt.Errorf("role %q: expected Stopped, Started, Unpromoted or Promoted", text)
+}
+
+// RoleOf is ParseRole without the error, for values that may name no role (docs/policy/inputs.md 2.7).
+func RoleOf(text string) Role {
 	for i, name := range roleNames {
 		if strings.EqualFold(text, name) {
-			return Role(i), nil
+			return Role(i)
 		}
 	}
 	switch {
 	case strings.EqualFold(text, "slave"):
-		return RoleUnpromoted, nil
+		return RoleUnpromoted
 	case strings.EqualFold(text, "master"):
-		return RolePromoted, nil
+		return RolePromoted
 	}
-	return RoleUnknown, fmt.Errorf("role %q: expected Stopped, Started, Unpromoted or Promoted", text)
+	return RoleUnknown
 }

@@ -552,7 +552,7 @@ func (u *upgrader) resourceBefore3(r *Resource, depth int) {
 			if a.Name != "requires" {
 				return false
 			}
-			if op.Name == "start" {
+			if op.Name == OpStart {
 				r.Meta = append(r.Meta, AttributeSet{ID: u.ids.fresh(r.ID + "-upgraded-requires"), Pos: op.Pos,
 					Pairs: []NVPair{{ID: u.ids.fresh(op.ID + "-upgraded-requires"), Name: "requires", Value: a.Value}}})
 				u.note(op.Pos, "resource "+r.ID, "requires of its start operation becomes a meta-attribute")

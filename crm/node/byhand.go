@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents/executor"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node/operation"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
@@ -54,7 +55,7 @@ func (n *Node) RunByHand(now membership.Instant, wall time.Time, s *command.Stat
 	case n.cutOff():
 		return "", ErrCutOff
 	case slices.ContainsFunc(n.con.state.Pending, func(q command.Pending) bool {
-		return q.Resource == p.Resource && q.Task != "cancel" && q.Task != "monitor"
+		return q.Resource == p.Resource && q.Task != cib.OpCancel && q.Task != cib.OpMonitor
 	}):
 		return "", ErrUnderWay
 	}
@@ -80,7 +81,7 @@ func (n *Node) mayHand(s *command.State, p *command.Pending) error {
 	case s.Document != n.con.state.Document:
 		return ErrMoved
 	case slices.ContainsFunc(n.con.state.Pending, func(q command.Pending) bool {
-		return q.Resource == p.Resource && q.Task != "cancel" || q.Task == "stonith" && q.Target == n.cfg.Name
+		return q.Resource == p.Resource && q.Task != cib.OpCancel || q.Task == cib.OpFence && q.Target == n.cfg.Name
 	}):
 		return ErrUnderWay
 	}

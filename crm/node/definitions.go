@@ -2,7 +2,6 @@ package node
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
@@ -28,7 +27,7 @@ func (d *definitions) own(s *command.State, p *command.Pending) (names []string)
 		d.read(&s.Document.Config)
 		d.revision, d.known = s.Revision, true
 	}
-	base, _, _ := strings.Cut(p.Resource, ":")
+	base := cib.WithoutInstance(p.Resource)
 	for _, o := range d.ops[base] {
 		if o.task == p.Task {
 			names = append(names, o.names...)

@@ -28,7 +28,7 @@ func deviceActive(st *cib.NodeState, id string) bool {
 			continue
 		}
 		for _, op := range st.History[i].Operations {
-			if op.Operation == "start" && op.RC == 0 && op.Status == 0 {
+			if op.Operation == cib.OpStart && op.RC == 0 && op.Status == 0 {
 				return true
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node/attribute"
 	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/store/command"
@@ -170,7 +171,7 @@ func (o *ownAttributes) applied(a *applied) {
 			continue
 		}
 		for j := range out.Dispatched {
-			if p := &out.Dispatched[j]; p.Task == "promote" && p.Node == o.n.cfg.Name {
+			if p := &out.Dispatched[j]; p.Task == cib.OpPromote && p.Node == o.n.cfg.Name {
 				o.outdated = append(o.outdated, p.ID)
 			}
 		}
@@ -213,7 +214,7 @@ func (o *ownAttributes) holdsResults() bool {
 // holdsPromotion takes a promotion that must not begin now, and reports whether it did. One that was decided without a
 // decisive write is cancelled, so that the leader decides again. Any other waits for the accepted writes.
 func (o *ownAttributes) holdsPromotion(p *command.Pending) bool {
-	if p.Task != "promote" {
+	if p.Task != cib.OpPromote {
 		return false
 	}
 	if slices.Contains(o.outdated, p.ID) || p.Index <= o.decisive || o.backlog.HoldsDecisive() {

@@ -101,7 +101,7 @@ func Hand(in Input, req HandRequest) (*transition.Action, error) {
 
 // Looks reports whether an operation by hand changes nothing. Fence devices also have list, for "crm fence test".
 func Looks(operation string) bool {
-	return operation == "monitor" || operation == "validate-all" || operation == "list"
+	return operation == cib.OpMonitor || operation == "validate-all" || operation == "list"
 }
 
 // LeftAlone returns a *HandError if the cluster manages a resource, so that nothing must be done to it by hand.

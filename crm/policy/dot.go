@@ -8,6 +8,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 )
 
@@ -155,7 +156,7 @@ func inputs(a *model.Action) []input {
 
 func dotName(a *model.Action, o DotOptions) string {
 	name := dotBase(a)
-	if a.Task == "cancel" {
+	if a.Task == cib.OpCancel {
 		name = "Cancel " + name
 	}
 	if o.Numbers {
@@ -170,16 +171,16 @@ func dotBase(a *model.Action) string {
 		node = a.Node.Name
 	}
 	switch {
-	case a.Task == "stonith":
+	case a.Task == cib.OpFence:
 		op := a.Meta["stonith_action"]
 		return fmt.Sprintf("stonith '%s' %s", op, node)
 	case a.Resource != nil && a.Resource.HistoryID != "":
 		task := a.Task
-		if a.Task == "cancel" {
+		if a.Task == cib.OpCancel {
 			task = a.Cancelled()
 		}
 		key := fmt.Sprintf("%s_%s_%d", a.Resource.HistoryID, task, a.Interval)
-		if kind := a.Meta["notify_key_type"]; kind != "" && (a.Task == "notify" || a.Task == "notified") {
+		if kind := a.Meta["notify_key_type"]; kind != "" && (a.Task == cib.OpNotify || a.Task == cib.OpNotified) {
 			key = fmt.Sprintf("%s_%s_notify_%s_0", a.Resource.HistoryID, kind, a.Meta["notify_key_operation"])
 		}
 		if node != "" {

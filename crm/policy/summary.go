@@ -34,7 +34,7 @@ func (d *Decision) Summary() []Change {
 		if a.Optional || a.Reason == "" || a.Node == nil {
 			continue
 		}
-		if a.Task == "stonith" {
+		if a.Task == cib.OpFence {
 			ch := Change{Verb: "Fence", Node: a.Node.Name, FenceOp: a.Meta["stonith_action"], Reason: a.Reason}
 			if a.Node.IsGuestKind() && a.Node.Connection != nil && a.Node.Connection.Launcher != nil {
 				ch.Container = a.Node.Connection.Launcher.ID
@@ -82,18 +82,18 @@ func appendPrimitive(out []Change, r *model.Resource) []Change {
 	}
 	var start, promote, demote *model.Action
 	if next != nil {
-		start, promote, demote = find(r, "start", next), find(r, "promote", next), find(r, "demote", next)
+		start, promote, demote = find(r, cib.OpStart, next), find(r, cib.OpPromote, next), find(r, cib.OpDemote, next)
 	} else {
-		start, demote = find(r, "start", nil), find(r, "demote", nil)
+		start, demote = find(r, cib.OpStart, nil), find(r, cib.OpDemote, nil)
 	}
 	var stop *model.Action
 	if start != nil && start.Runnable && r.Multi != model.MultiStopUnexpected {
-		stop = find(r, "stop", current)
+		stop = find(r, cib.OpStop, current)
 	} else {
-		stop = find(r, "stop", nil)
+		stop = find(r, cib.OpStop, nil)
 	}
 	if stop == nil && start != nil && start.Runnable {
-		stop = find(r, "stop", current)
+		stop = find(r, cib.OpStop, current)
 	}
 	moving := current != nil && next != nil && current != next
 	line := func(verb string, judged, reason *model.Action, from, to *model.Node) {
@@ -119,7 +119,7 @@ func appendPrimitive(out []Change, r *model.Resource) []Change {
 	}
 
 	if role == nextRole {
-		from := find(r, "migrate_from", next)
+		from := find(r, cib.OpMigrateFrom, next)
 		switch {
 		case current != nil && from != nil && from.Runnable:
 			line("Migrate", start, start, current, next)
@@ -148,7 +148,7 @@ func appendPrimitive(out []Change, r *model.Resource) []Change {
 	switch {
 	case stop != nil && (nextRole == model.RoleStopped || (start != nil && !start.Runnable)):
 		for _, n := range r.Active {
-			s := find(r, "stop", n)
+			s := find(r, cib.OpStop, n)
 			if s == nil {
 				continue
 			}

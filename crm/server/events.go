@@ -193,8 +193,7 @@ func (s *Server) members(ctx context.Context, resource string, numbered bool) fu
 		if e.Index > upTo {
 			look()
 		}
-		id, _, _ := strings.Cut(e.Resource, ":")
-		return slices.Contains(ids, id)
+		return slices.Contains(ids, cib.WithoutInstance(e.Resource))
 	}
 }
 

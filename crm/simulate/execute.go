@@ -130,7 +130,7 @@ func (e *Event) Text() string {
 		return text + " on " + a.Node
 	}
 	label := a.Task
-	if e.Interval > 0 && a.Task != "delete" {
+	if e.Interval > 0 && a.Task != cib.OpDelete {
 		label += "=" + strconv.FormatInt(e.Interval, 10)
 	}
 	return fmt.Sprintf("Resource action: %-15s %s on %s", e.Shown, label, a.Node)
@@ -313,7 +313,7 @@ func (x *executor) operate(a *transition.Action) transition.Outcome {
 	o := x.operation(a)
 	shown, interval, task := o.shown, o.interval, a.Task
 	x.events = append(x.events, Event{Action: a, Shown: shown, Interval: interval})
-	if task == "delete" || task == "meta-data" {
+	if task == cib.OpDelete || task == "meta-data" {
 		return transition.Done
 	}
 
@@ -329,8 +329,8 @@ func (x *executor) operate(a *transition.Action) transition.Outcome {
 	if op.RC != o.target {
 		op.Status = 4
 	}
-	if task == "reload" || task == "reload-agent" {
-		op.Operation, op.Key = "monitor", a.Resource.ID+"_monitor_"+strconv.FormatInt(interval, 10)
+	if task == cib.OpReload || task == cib.OpReloadAgent {
+		op.Operation, op.Key = cib.OpMonitor, a.Resource.ID+"_monitor_"+strconv.FormatInt(interval, 10)
 	}
 	op.ExitReason = "Simulated action failure"
 	x.keys.set(&op, o.target)
@@ -341,8 +341,8 @@ func (x *executor) operate(a *transition.Action) transition.Outcome {
 		x.w.Record(n, h, op)
 	}
 	x.events = append(x.events, Event{Action: a, Plain: true, Failed: true, RC: spec.RC})
-	fatal := task == "stop" && x.d.Graph.FailedStopOffset == "INFINITY" ||
-		task == "start" && x.d.Graph.FailedStartOffset == "INFINITY"
+	fatal := task == cib.OpStop && x.d.Graph.FailedStopOffset == "INFINITY" ||
+		task == cib.OpStart && x.d.Graph.FailedStartOffset == "INFINITY"
 	for _, inj := range x.w.AddFailure(n, shown, task, interval, fatal, x.now.Unix()) {
 		x.events = append(x.events, Event{Set: &inj})
 	}
@@ -392,11 +392,11 @@ func (x *executor) entry(a *transition.Action, interval int64, rc int) cib.Histo
 		Key: id + "_" + task + "_" + ms,
 	}
 	switch {
-	case task == "notify":
+	case task == cib.OpNotify:
 		kind, _ := a.Attr("CRM_meta_notify_type")
 		what, _ := a.Attr("CRM_meta_notify_operation")
 		op.ID = id + "_" + kind + "_notify_" + what + "_0"
-	case task == "migrate_to" || task == "migrate_from":
+	case task == cib.OpMigrateTo || task == cib.OpMigrateFrom:
 		op.ID = id + "_" + task + "_0"
 		op.MigrateSource, _ = a.Attr("CRM_meta_migrate_source")
 		op.MigrateTarget, _ = a.Attr("CRM_meta_migrate_target")
@@ -405,8 +405,8 @@ func (x *executor) entry(a *transition.Action, interval int64, rc int) cib.Histo
 	default:
 		op.ID = id + "_last_0"
 	}
-	if task == "reload" || task == "reload-agent" {
-		op.Operation, op.Key = "start", id+"_start_"+ms
+	if task == cib.OpReload || task == cib.OpReloadAgent {
+		op.Operation, op.Key = cib.OpStart, id+"_start_"+ms
 	}
 	op.OpDigest = transition.Digest(digestAttrs(a, interval))
 	return op

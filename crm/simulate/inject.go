@@ -139,9 +139,9 @@ func Inject(doc *cib.Document, c *model.Cluster, in Injection, now time.Time) (o
 			continue
 		}
 		n := touch(spec.Node)
-		probe := spec.Task == "monitor" && spec.IntervalMS == 0
+		probe := spec.Task == cib.OpMonitor && spec.IntervalMS == 0
 		if spec.RC != 0 && !(probe && spec.RC == 7) {
-			fatal := spec.Task == "stop" || spec.Task == "start" && c.Options.StartFailureFatal
+			fatal := spec.Task == cib.OpStop || spec.Task == cib.OpStart && c.Options.StartFailureFatal
 			for _, inj := range w.AddFailure(n, r.Name(), spec.Task, spec.IntervalMS, fatal, now.Unix()) {
 				done = append(done, Modification{Kind: ModifyAttribute, Set: inj})
 			}
@@ -168,7 +168,7 @@ func injectResult(w *cib.Editor, n int, r *model.Resource, spec OpSpec, now time
 	case spec.RC != 0:
 		op.ID = hist.ID + "_last_failure_0"
 		op.ExitReason = "Simulated action failure"
-	case spec.Task == "migrate_to" || spec.Task == "migrate_from":
+	case spec.Task == cib.OpMigrateTo || spec.Task == cib.OpMigrateFrom:
 		op.ID = hist.ID + "_" + spec.Task + "_0"
 	case spec.IntervalMS > 0:
 		op.ID = hist.ID + "_" + spec.Task + "_" + ms

@@ -82,9 +82,9 @@ func fail(w *cib.Editor, c *model.Cluster, n *model.Node, now time.Time) {
 	conn := n.Connection
 	switch relay := conn.Current(); {
 	case n.IsGuestKind() && relay != nil:
-		spec := OpSpec{Resource: conn.ID, Task: "monitor", Node: relay.Name, RC: 1}
+		spec := OpSpec{Resource: conn.ID, Task: cib.OpMonitor, Node: relay.Name, RC: 1}
 		for _, op := range conn.Ops {
-			if op.Name == "monitor" {
+			if op.Name == cib.OpMonitor {
 				spec.IntervalMS = op.IntervalMS
 			}
 		}

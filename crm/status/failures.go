@@ -280,9 +280,9 @@ func (p *printer) failedSentence(f *model.FailedOp) string {
 	var b strings.Builder
 	b.WriteString(failedName(f) + " ")
 	switch {
-	case e.Interval > 0 && e.Operation != "stop" && e.Operation != "start":
+	case e.Interval > 0 && e.Operation != cib.OpStop && e.Operation != cib.OpStart:
 		b.WriteString(interval(e.Interval) + "-interval " + e.Operation)
-	case e.Operation == "monitor":
+	case e.Operation == cib.OpMonitor:
 		b.WriteString("probe")
 	default:
 		b.WriteString(e.Operation)

@@ -26,7 +26,7 @@ func Describe(doc *cib.Document, s *command.State) {
 // asked knows beyond the state.
 func FencingEvents(s *command.State, l *api.Local) (list []FencingEvent) {
 	for i := range s.Pending {
-		if p := &s.Pending[i]; p.Task == "stonith" {
+		if p := &s.Pending[i]; p.Task == cib.OpFence {
 			list = append(list, FencingEvent{Target: p.Target, Action: p.FenceOp, State: FencingPending, By: p.Node,
 				Client: fencingClient, Origin: p.Node})
 		}

@@ -17,8 +17,8 @@ func shownOperations(h *cib.ResourceHistory) []*cib.HistoryOp {
 	for i := range h.Operations {
 		e := &h.Operations[i]
 		switch {
-		case e.Operation == "notify" && e.Interval == 0:
-		case e.Operation == "monitor" && e.Interval == 0 && e.RC == 7:
+		case e.Operation == cib.OpNotify && e.Interval == 0:
+		case e.Operation == cib.OpMonitor && e.Interval == 0 && e.RC == 7:
 		default:
 			list = append(list, e)
 		}
@@ -31,7 +31,7 @@ func shownOperations(h *cib.ResourceHistory) []*cib.HistoryOp {
 
 // taskName is the name of a recorded operation for people.
 func taskName(e *cib.HistoryOp) string {
-	if e.Operation == "monitor" && e.Interval == 0 {
+	if e.Operation == cib.OpMonitor && e.Interval == 0 {
 		return "probe"
 	}
 	return e.Operation

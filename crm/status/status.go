@@ -505,15 +505,15 @@ func role(r *model.Resource) model.Role {
 // pendingWord is how a pending operation shows in the place of the role; "" = it does not.
 func pendingWord(task string) string {
 	switch task {
-	case "start":
+	case cib.OpStart:
 		return "Starting"
-	case "stop":
+	case cib.OpStop:
 		return "Stopping"
-	case "migrate_to", "migrate_from":
+	case cib.OpMigrateTo, cib.OpMigrateFrom:
 		return "Migrating"
-	case "promote":
+	case cib.OpPromote:
 		return "Promoting"
-	case "demote":
+	case cib.OpDemote:
 		return "Demoting"
 	}
 	return ""
@@ -610,7 +610,7 @@ func (p *printer) flags(r *model.Resource, node *model.Node) []string {
 	if p.o.Pending && r.PendingTask == "monitor" {
 		f = append(f, "Monitoring")
 	}
-	switch model.ParseRole(r.TargetRole) {
+	switch cib.RoleOf(r.TargetRole) {
 	case model.RoleStopped:
 		f = append(f, "disabled")
 	case model.RoleUnpromoted:
@@ -638,7 +638,7 @@ func (p *printer) flags(r *model.Resource, node *model.Node) []string {
 
 // isDisabled reports whether the configuration keeps r from its full role.
 func isDisabled(r *model.Resource) bool {
-	target := model.ParseRole(r.TargetRole)
+	target := cib.RoleOf(r.TargetRole)
 	return target == model.RoleStopped || target == model.RoleUnpromoted && r.InPromotable()
 }
 
@@ -865,9 +865,9 @@ func (p *printer) stopped(depth int, r *model.Resource) {
 // wantedRole is the target-role of a clone: its own, else that of what it contains.
 func wantedRole(r *model.Resource) model.Role {
 	if r.TargetRole == "" && len(r.Children) > 0 {
-		return model.ParseRole(r.Children[0].TargetRole)
+		return cib.RoleOf(r.Children[0].TargetRole)
 	}
-	return model.ParseRole(r.TargetRole)
+	return cib.RoleOf(r.TargetRole)
 }
 
 // maskedBelow says why a probe found that an instance cannot run on a node; "" = none did. Of a cloned group nothing is

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/health"
 	"github.com/quorate/quorate/crm/admin/ops"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -109,6 +110,6 @@ func release(ctx context.Context, c admin.Cluster, ticket string) bool {
 	// The history may not show yet what an operation under way has done.
 	return !slices.ContainsFunc(v.State.Pending, func(p command.Pending) bool {
 		r := o.Cluster.Resource(p.Resource)
-		return r != nil && p.Task != "monitor" && r.NeedsTicket(ticket, model.RolePromoted)
+		return r != nil && p.Task != cib.OpMonitor && r.NeedsTicket(ticket, model.RolePromoted)
 	})
 }

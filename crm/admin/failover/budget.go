@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -36,7 +37,7 @@ func viewBudget(st *command.State) (v *Budget, over string) {
 	for i := range st.Document.Status.Nodes {
 		for _, h := range st.Document.Status.Nodes[i].History {
 			for _, op := range h.Operations {
-				if op.Operation == "start" && op.RC == 0 && op.ExecTime > v.Start {
+				if op.Operation == cib.OpStart && op.RC == 0 && op.ExecTime > v.Start {
 					v.Start, service = op.ExecTime, h.ID
 				}
 			}

@@ -55,7 +55,7 @@ func (s Schedule) Due(now time.Time) bool {
 
 // Needed reports whether the devices are needed for a fencing, which no test is to hold up.
 func Needed(st *command.State) bool {
-	return slices.ContainsFunc(st.Pending, func(p command.Pending) bool { return p.Task == "stonith" })
+	return slices.ContainsFunc(st.Pending, func(p command.Pending) bool { return p.Task == cib.OpFence })
 }
 
 // Record gives the attributes that make a test by that node the last one; failure is nil for one that was passed.

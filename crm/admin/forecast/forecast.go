@@ -126,7 +126,7 @@ func settle(in policy.Input, decided func(d *policy.Decision)) (policy.Input, er
 func fenced(d *policy.Decision) (nodes []*model.Node) {
 	for i := range d.Graph.Synapses {
 		a := &d.Graph.Synapses[i].Action
-		if a.Task != "stonith" {
+		if a.Task != cib.OpFence {
 			continue
 		}
 		op, _ := a.Attr("CRM_meta_stonith_action")
@@ -154,7 +154,7 @@ func withoutFencedGuests(doc *cib.Document, d *policy.Decision) *cib.Document {
 func withAgents(doc *cib.Document, g *transition.Graph) *cib.Document {
 	ran := map[[2]string]*transition.ResourceRef{}
 	for i := range g.Synapses {
-		if a := &g.Synapses[i].Action; a.Kind == transition.ResourceOp && a.Resource != nil && a.Task != "monitor" {
+		if a := &g.Synapses[i].Action; a.Kind == transition.ResourceOp && a.Resource != nil && a.Task != cib.OpMonitor {
 			ran[[2]string{a.Node, a.Resource.ID}] = a.Resource
 		}
 	}
@@ -182,7 +182,7 @@ func withDeletions(doc *cib.Document, g *transition.Graph) *cib.Document {
 	ed, configured := cib.NewEditor(doc), command.ConfiguredIn(&doc.Config)
 	for i := range g.Synapses {
 		a := &g.Synapses[i].Action
-		if a.Resource != nil && (a.Task == "delete" || a.Task == "lrm_delete") && !configured(a.Resource.ID) {
+		if a.Resource != nil && (a.Task == cib.OpDelete || a.Task == cib.OpDeleteHistory) && !configured(a.Resource.ID) {
 			ed.DeleteHistory(ed.Node(a.Node, a.NodeID), a.Resource.ID)
 		}
 	}

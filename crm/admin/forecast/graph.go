@@ -2,7 +2,6 @@ package forecast
 
 import (
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/cib"
@@ -13,8 +12,7 @@ import (
 type operation struct{ resource, task string }
 
 func operationOf(resource, task string) operation {
-	id, _, _ := strings.Cut(resource, ":")
-	return operation{id, task}
+	return operation{cib.WithoutInstance(resource), task}
 }
 
 // recordedTimes returns the longest success of each operation that is in the history.
@@ -26,7 +24,7 @@ func recordedTimes(doc *cib.Document) map[operation]time.Duration {
 			h := &doc.Status.Nodes[i].History[j]
 			for k := range h.Operations {
 				o := &h.Operations[k]
-				if o.Status == 0 && o.ExecTime >= 0 && (o.RC == 0 || o.RC == notRunning && o.Operation == "monitor") {
+				if o.Status == 0 && o.ExecTime >= 0 && (o.RC == 0 || o.RC == notRunning && o.Operation == cib.OpMonitor) {
 					key := operationOf(h.ID, o.Operation)
 					times[key] = max(times[key], time.Duration(o.ExecTime)*time.Millisecond)
 				}
@@ -42,7 +40,7 @@ func took(recorded map[operation]time.Duration, a *transition.Action) Span {
 		return Span{Fenced: true}
 	}
 	interval, _ := a.Attr("CRM_meta_interval")
-	if a.Kind != transition.ResourceOp || a.Task == "cancel" || interval != "" && interval != "0" {
+	if a.Kind != transition.ResourceOp || a.Task == cib.OpCancel || interval != "" && interval != "0" {
 		return Span{}
 	}
 	text, _ := a.Attr("CRM_meta_timeout")

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/transition"
 )
@@ -54,12 +55,12 @@ func (t *timeline) add(d *policy.Decision) {
 			continue
 		}
 		switch a.Task {
-		case "stop", "demote":
+		case cib.OpStop, cib.OpDemote:
 			t.begin(open, d, i)
-		case "migrate_to":
+		case cib.OpMigrateTo:
 			key := operation{a.Resource.ID, a.Task}
 			ups[key] = append(ups[key], i)
-		case "start", "promote", "migrate_from":
+		case cib.OpStart, cib.OpPromote, cib.OpMigrateFrom:
 			key, service := operation{a.Resource.ID, a.Task}, serviceOf(d, a)
 			ups[key] = append(ups[key], i)
 			t.forecast.Up[service] = Longer(t.forecast.Up[service], t.passed.Plus(w.end(i)))
@@ -88,7 +89,7 @@ func (t *timeline) begin(open map[[2]string]*gap, d *policy.Decision, i int) {
 		open[key] = g
 		t.gaps = append(t.gaps, g)
 	}
-	if a.Task == "stop" {
+	if a.Task == cib.OpStop {
 		g.stopped = true
 		return
 	}
@@ -113,12 +114,12 @@ func (t *timeline) end(g *gap, w *walk, ups map[operation][]int, open map[[2]str
 		span.Usual = max(0, w.end(i).Usual-w.begin(g.first).Usual)
 		return span
 	}
-	for _, task := range []string{"start", "promote"} {
-		if task == "start" && !g.stopped || task == "promote" && !g.Demoted {
+	for _, task := range []string{cib.OpStart, cib.OpPromote} {
+		if task == cib.OpStart && !g.stopped || task == cib.OpPromote && !g.Demoted {
 			continue
 		}
 		for _, i := range successors(g, w.graph, ups[operation{g.Resource, task}], open) {
-			g.To, g.promoted = w.graph.Synapses[i].Action.Node, task == "promote"
+			g.To, g.promoted = w.graph.Synapses[i].Action.Node, task == cib.OpPromote
 			g.Span = Longer(g.Span, since(i))
 		}
 	}
@@ -136,7 +137,7 @@ func successors(g *gap, graph *transition.Graph, list []int, open map[[2]string]
 		if a.Node == g.Node {
 			return []int{i}
 		}
-		if other := open[[2]string{g.Resource, a.Node}]; other == nil || a.Task == "promote" && !other.Demoted {
+		if other := open[[2]string{g.Resource, a.Node}]; other == nil || a.Task == cib.OpPromote && !other.Demoted {
 			others = append(others, i)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/crm/cib"
 )
 
 // Steps is a set of kinds of steps.
@@ -17,7 +19,7 @@ var steps = []string{"fencing", "probe", "notify", "demote", "stop", "start", "p
 const Fencing Steps = 1
 
 func stepOf(task string) Steps {
-	if task == "monitor" {
+	if task == cib.OpMonitor {
 		task = "probe"
 	}
 	at := slices.Index(steps, task)

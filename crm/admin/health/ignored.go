@@ -27,7 +27,7 @@ func interrupts(f *model.FailedOp) bool {
 	if runs(f.Op) && f.Resource.Role != model.RolePromoted {
 		return false
 	}
-	return f.Op.Operation == "monitor" || f.Op.Operation == "start" || f.Op.Operation == "promote"
+	return f.Op.Operation == cib.OpMonitor || f.Op.Operation == cib.OpStart || f.Op.Operation == cib.OpPromote
 }
 
 func runs(op *cib.HistoryOp) bool {
@@ -47,7 +47,7 @@ func worksSince(f *model.FailedOp) bool {
 			continue
 		}
 		return slices.ContainsFunc(ops, func(op cib.HistoryOp) bool {
-			answers := op.Key == f.Op.Key || op.Operation == "start" || op.Operation == "monitor" && f.Op.Interval == 0
+			answers := op.Key == f.Op.Key || op.Operation == cib.OpStart || op.Operation == cib.OpMonitor && f.Op.Interval == 0
 			return answers && op.CallID > f.Op.CallID && runs(&op)
 		})
 	}

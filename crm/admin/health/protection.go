@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/fencecheck"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/membership/quorum"
 )
@@ -100,7 +101,7 @@ func (o *Outlook) fenceCheck() fencecheck.Result {
 	}
 	return fencecheck.Run(o.State, nil, func(device, node, operation string) fencecheck.Answer {
 		works := len(failed[device]) == 0 || slices.Contains(active[device], node) || len(active[device]) > 0 && !slices.Contains(failed[device], node)
-		return fencecheck.Answer{Node: node, OK: works && operation == "monitor"}
+		return fencecheck.Answer{Node: node, OK: works && operation == cib.OpMonitor}
 	})
 }
 

@@ -51,7 +51,7 @@ func services(c *model.Cluster) (list []*service) {
 			name = r.ID
 		}
 		add(name, id, false, r)
-		if promotable(clone) && model.ParseRole(r.TargetRole) != model.RoleUnpromoted && !lacksTicket(r, model.RolePromoted) {
+		if promotable(clone) && cib.RoleOf(r.TargetRole) != model.RoleUnpromoted && !lacksTicket(r, model.RolePromoted) {
 			add(clone.ID+" (promoted)", id, true, r)
 		}
 	})
@@ -68,7 +68,7 @@ func stoppedOnPurpose(r *model.Resource) bool {
 	if g := r.Parent; g != nil && g.Kind == cib.Group && !g.GroupUnordered {
 		members = g.Children[:slices.Index(g.Children, r)+1]
 	}
-	return slices.ContainsFunc(members, func(m *model.Resource) bool { return model.ParseRole(m.TargetRole) == model.RoleStopped })
+	return slices.ContainsFunc(members, func(m *model.Resource) bool { return cib.RoleOf(m.TargetRole) == model.RoleStopped })
 }
 
 // lacksTicket reports whether a role of a resource is for the site that has a ticket, and this one has not.
@@ -90,7 +90,7 @@ func (s *service) managed() bool {
 func (s *service) monitored() bool {
 	return slices.ContainsFunc(s.instances[0].Ops, func(op *model.Op) bool {
 		forRole := op.Role != model.RoleStopped && (!s.promoted || op.Role == model.RolePromoted)
-		return op.Name == "monitor" && op.IntervalMS > 0 && op.Enabled && forRole
+		return op.Name == cib.OpMonitor && op.IntervalMS > 0 && op.Enabled && forRole
 	})
 }
 

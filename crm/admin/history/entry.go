@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -274,14 +275,14 @@ func (e *entry) failed(event *api.Event, step *api.IncidentStep) {
 			in = e.begin()
 		}
 		task := admin.Task(event.Task)
-		if event.Task == "monitor" && op.Interval == 0 {
+		if event.Task == cib.OpMonitor && op.Interval == 0 {
 			task = "probe"
 		}
 		took := time.Duration(max(op.ExecTime, 0)) * time.Millisecond
 		e.add(in, api.IncidentStep{Task: task, Resource: event.Resource, Node: event.Node, Began: e.Now.Add(-took), Ended: e.Now,
 			Result: resultFailed, Detail: shortened(why)})
 	}
-	if in != nil && event.Task != "notify" {
+	if in != nil && event.Task != cib.OpNotify {
 		e.down(in, event.Resource, event.Node, event.Task, e.Now)
 	}
 }
@@ -295,8 +296,8 @@ func (e *entry) dispatches() {
 	for i := range e.After.Pending {
 		p := &e.After.Pending[i]
 		switch {
-		case known[p.ID] || p.IntervalMS > 0 || p.Task == "cancel":
-		case p.IsConnection() && p.Task == "start" && p.Attributes["CRM_meta_container"] == "" && !e.After.Remote(p.Resource).Present():
+		case known[p.ID] || p.IntervalMS > 0 || p.Task == cib.OpCancel:
+		case p.IsConnection() && p.Task == cib.OpStart && p.Attributes["CRM_meta_container"] == "" && !e.After.Remote(p.Resource).Present():
 			// The wait for a node that is down is no part of the recovery.
 		case p.Target != "" && p.FenceOp != "" && p.FenceOp != "on":
 			in, _ := e.ofNode(p.Target)
@@ -310,20 +311,20 @@ func (e *entry) dispatches() {
 // dispatched records an operation if it is part of a recovery: one is under way, or its service is still down after one.
 func (e *entry) dispatched(p *command.Pending) {
 	in := e.active(e.Now)
-	if in == nil && (p.Task == "start" || p.Task == "promote") {
+	if in == nil && (p.Task == cib.OpStart || p.Task == cib.OpPromote) {
 		in = e.newest(func(in *api.Incident) bool {
-			return slices.ContainsFunc(in.Outages, func(o api.Outage) bool { return o.Ended.IsZero() && o.Resource == base(p.Resource) })
+			return slices.ContainsFunc(in.Outages, func(o api.Outage) bool { return o.Ended.IsZero() && o.Resource == cib.WithoutInstance(p.Resource) })
 		})
 	}
 	if in == nil {
 		return
 	}
 	node, task := cmp.Or(p.RunsOn, p.Node), p.Task
-	if task == "monitor" {
+	if task == cib.OpMonitor {
 		task = "probe"
 	}
 	e.running[p.ID] = e.add(in, api.IncidentStep{Task: task, Resource: p.Resource, Node: node, Began: e.Now})
-	if task == "stop" || task == "demote" {
+	if task == cib.OpStop || task == cib.OpDemote {
 		e.down(in, p.Resource, node, task, e.Now)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -35,7 +36,7 @@ func Steps(decisions []api.Decision, kept *api.Results, fencings []command.Fenci
 	done := map[result][]string{} // the nodes
 	for _, e := range kept.Operations {
 		if e.State == "ok" {
-			key := result{e.Decision, base(e.Resource), e.Task}
+			key := result{e.Decision, cib.WithoutInstance(e.Resource), e.Task}
 			done[key] = append(done[key], e.Node)
 		}
 	}
@@ -69,11 +70,6 @@ func Steps(decisions []api.Decision, kept *api.Results, fencings []command.Fenci
 	return steps
 }
 
-func base(instance string) string {
-	id, _, _ := strings.Cut(instance, ":")
-	return id
-}
-
 // fencingAfter returns the first fencing of a node that succeeded after an index, or nil.
 func fencingAfter(fencings []command.FencingRecord, node string, index uint64) *command.FencingRecord {
 	for i := range fencings {
@@ -91,7 +87,9 @@ func carriedOut(line string, words []string, decision string, done map[result][]
 		details = details[:end]
 	}
 	on := func(task string) int {
-		return slices.IndexFunc(details, func(node string) bool { return slices.Contains(done[result{decision, base(words[1]), task}], node) })
+		return slices.IndexFunc(details, func(node string) bool {
+			return slices.Contains(done[result{decision, cib.WithoutInstance(words[1]), task}], node)
+		})
 	}
 	if slices.ContainsFunc(lastTask[words[0]], func(task string) bool { return on(task) >= 0 }) {
 		return []string{line}

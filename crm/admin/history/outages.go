@@ -37,12 +37,12 @@ func (e *entry) placesOf(resource string) []place {
 		for j := range n.History {
 			if h := &n.History[j]; h.Class != agents.ClassFence && h.Active() {
 				p := place{node: n.Name, instance: h.ID, promoted: promoted(h), gone: gone}
-				e.places[base(h.ID)] = append(e.places[base(h.ID)], p)
+				e.places[cib.WithoutInstance(h.ID)] = append(e.places[cib.WithoutInstance(h.ID)], p)
 			}
 		}
 	}
 	for i := range e.Before.Pending {
-		if p := &e.Before.Pending[i]; p.Task == "stop" || p.Task == "demote" {
+		if p := &e.Before.Pending[i]; p.Task == cib.OpStop || p.Task == cib.OpDemote {
 			e.end(p.Resource, cmp.Or(p.RunsOn, p.Node), p.Task)
 		}
 	}
@@ -51,14 +51,14 @@ func (e *entry) placesOf(resource string) []place {
 
 // end notes that an instance stops, fails or is demoted, and returns what it was until then.
 func (e *entry) end(instance, node, task string) (was place, active bool) {
-	list := e.placesOf(base(instance))
+	list := e.placesOf(cib.WithoutInstance(instance))
 	at := slices.IndexFunc(list, func(p place) bool { return p.node == node && p.instance == instance })
 	if at < 0 {
 		return place{}, false
 	}
 	was = list[at]
 	list[at].demoted = true
-	list[at].gone = was.gone || task != "demote"
+	list[at].gone = was.gone || task != cib.OpDemote
 	return was, true
 }
 
@@ -66,8 +66,8 @@ func promoted(h *cib.ResourceHistory) bool {
 	state := false
 	byCall := func(a, b cib.HistoryOp) int { return cmp.Compare(a.CallID, b.CallID) }
 	for _, op := range slices.SortedFunc(slices.Values(h.Operations), byCall) {
-		if op.Operation != "notify" && op.Status >= 0 {
-			state = op.Operation == "promote" || promotedCode(op.RC)
+		if op.Operation != cib.OpNotify && op.Status >= 0 {
+			state = op.Operation == cib.OpPromote || promotedCode(op.RC)
 		}
 	}
 	return state
@@ -83,15 +83,15 @@ func (e *entry) down(in *api.Incident, instance, node, task string, at time.Time
 		return
 	}
 	was, active := e.end(instance, node, task)
-	if !active && task != "start" || task == "stop" && options.At(e.After.Document, e.Now).Stopped(base(instance)) {
+	if !active && task != cib.OpStart || task == cib.OpStop && options.At(e.After.Document, e.Now).Stopped(cib.WithoutInstance(instance)) {
 		return
 	}
-	others := e.placesOf(base(instance))
+	others := e.placesOf(cib.WithoutInstance(instance))
 	if was.promoted && !slices.ContainsFunc(others, func(p place) bool { return p.promoted && !p.gone && !p.demoted }) {
-		e.outage(in, api.Outage{Resource: base(instance), Promoted: true, From: node, Began: at})
+		e.outage(in, api.Outage{Resource: cib.WithoutInstance(instance), Promoted: true, From: node, Began: at})
 	}
-	if task != "demote" && !slices.ContainsFunc(others, func(p place) bool { return !p.gone }) && !isDevice(e.After, node, instance) {
-		e.outage(in, api.Outage{Resource: base(instance), From: node, Began: at})
+	if task != cib.OpDemote && !slices.ContainsFunc(others, func(p place) bool { return !p.gone }) && !isDevice(e.After, node, instance) {
+		e.outage(in, api.Outage{Resource: cib.WithoutInstance(instance), From: node, Began: at})
 		e.downWithLauncher(in, instance, at)
 	}
 }
@@ -112,7 +112,7 @@ func (e *entry) downWithNode(in *api.Incident, node string, at time.Time) {
 	for _, resource := range slices.Sorted(maps.Keys(e.places)) {
 		for _, p := range e.places[resource] {
 			if p.node == node {
-				e.down(in, p.instance, node, "stop", at)
+				e.down(in, p.instance, node, cib.OpStop, at)
 			}
 		}
 	}
@@ -137,19 +137,19 @@ func (e *entry) up(event *api.Event) {
 		return
 	}
 	rc := agents.ExitCode(*event.RC)
-	isPromoted := event.Task == "promote" || event.Task == "monitor" && promotedCode(*event.RC)
-	found := event.Task == "monitor" && (rc == agents.RCOK || rc == agents.RCDegraded)
-	if !isPromoted && !found && event.Task != "start" && event.Task != "migrate_from" {
+	isPromoted := event.Task == cib.OpPromote || event.Task == cib.OpMonitor && promotedCode(*event.RC)
+	found := event.Task == cib.OpMonitor && (rc == agents.RCOK || rc == agents.RCDegraded)
+	if !isPromoted && !found && event.Task != cib.OpStart && event.Task != cib.OpMigrateFrom {
 		return
 	}
 	// A monitor that reports just before a stop or a demote says nothing about the time after it.
 	ending := func(p command.Pending) bool {
-		return p.Resource == event.Resource && (p.Task == "stop" || p.Task == "demote") && cmp.Or(p.RunsOn, p.Node) == event.Node
+		return p.Resource == event.Resource && (p.Task == cib.OpStop || p.Task == cib.OpDemote) && cmp.Or(p.RunsOn, p.Node) == event.Node
 	}
 	for _, in := range e.incidents {
 		for i := range in.Outages {
 			o := &in.Outages[i]
-			if in.Partial || !o.Ended.IsZero() || o.Resource != base(event.Resource) || o.Promoted && !isPromoted {
+			if in.Partial || !o.Ended.IsZero() || o.Resource != cib.WithoutInstance(event.Resource) || o.Promoted && !isPromoted {
 				continue
 			}
 			if !slices.ContainsFunc(e.After.Pending, ending) {

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/client"
+	"github.com/quorate/quorate/crm/cib"
 )
 
 // States of an incident.
@@ -188,9 +189,9 @@ func title(in *api.Incident) string {
 	has := func(match func(s api.IncidentStep) bool) bool { return slices.ContainsFunc(in.Steps, match) }
 	if len(in.Steps) > 0 && in.Steps[0].Resource != "" && in.Steps[0].Result == resultFailed && !isNode(in.Steps[0].Resource) {
 		first := &in.Steps[0]
-		parts = append(parts, fmt.Sprintf("%s failed on %s", base(first.Resource), first.Node))
-		if first.Task != "monitor" && first.Task != "probe" {
-			parts[0] = fmt.Sprintf("%s failed to %s on %s", base(first.Resource), first.Task, first.Node)
+		parts = append(parts, fmt.Sprintf("%s failed on %s", cib.WithoutInstance(first.Resource), first.Node))
+		if first.Task != cib.OpMonitor && first.Task != "probe" {
+			parts[0] = fmt.Sprintf("%s failed to %s on %s", cib.WithoutInstance(first.Resource), first.Task, first.Node)
 		}
 	}
 	for _, n := range in.Nodes {
@@ -268,7 +269,7 @@ func Describe(in *api.Incident, now time.Time) *Report {
 }
 
 func stepBar(s *api.IncidentStep) Bar {
-	b := Bar{Kind: s.Task, Resource: base(s.Resource)}
+	b := Bar{Kind: s.Task, Resource: cib.WithoutInstance(s.Resource)}
 	switch {
 	case s.Task == api.TaskDetection:
 		b.Label = "Detect loss of " + s.Node
@@ -341,7 +342,7 @@ func figures(in *api.Incident) []Figure {
 		return len(in.Outages) > 0 && !slices.ContainsFunc(in.Outages, func(o api.Outage) bool { return o.Ended.IsZero() || !o.Ended.Before(s.Began) })
 	}
 	phase("Operations", func(s *api.IncidentStep) bool {
-		return s.Resource != "" && s.Task != "probe" && s.Task != "monitor" && !afterwards(s)
+		return s.Resource != "" && s.Task != "probe" && s.Task != cib.OpMonitor && !afterwards(s)
 	})
 	list = append(list, Figure{"Services affected", strconv.Itoa(len(serviceNames(in.Outages)))})
 	if len(in.Outages) > 0 && len(stillDown(in)) == 0 {

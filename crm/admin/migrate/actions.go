@@ -23,7 +23,7 @@ type action struct {
 
 func (a action) String() string {
 	switch {
-	case a.task == "stonith":
+	case a.task == cib.OpFence:
 		return "fence " + a.node
 	case a.resource == "":
 		return a.task + " " + a.node
@@ -33,11 +33,11 @@ func (a action) String() string {
 	return a.task + " " + a.resource + " on " + a.node
 }
 
-func (a action) isProbe() bool { return a.task == "monitor" && !a.recurring }
+func (a action) isProbe() bool { return a.task == cib.OpMonitor && !a.recurring }
 
 // harmless reports whether no service notices the action. A fence device runs nothing: its start only asks for its status.
 func (a action) harmless() bool {
-	return a.task == "monitor" || a.task == "cancel" || a.task == "clear_failcount" || a.device && a.task == "start"
+	return a.task == cib.OpMonitor || a.task == cib.OpCancel || a.task == cib.OpClearFailures || a.device && a.task == cib.OpStart
 }
 
 // readActions returns the actions of a transition graph as XML, without its pseudo actions.
@@ -87,7 +87,7 @@ func decide(in policy.Input) (list []action, summary []string, err error) {
 // harmful describes the actions that a service would notice.
 func harmful(list []action) (texts []string) {
 	for _, a := range list {
-		if !a.harmless() && a.task != "notify" {
+		if !a.harmless() && a.task != cib.OpNotify {
 			texts = append(texts, a.String())
 		}
 	}

@@ -3,9 +3,9 @@ package ops
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/crm/admin"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -33,7 +33,7 @@ func confirmStopped(ctx context.Context, c admin.Cluster, r *Request) (*Result, 
 		}
 	}
 	for _, id := range claimed {
-		if base, _, _ := strings.Cut(id, ":"); !slices.Contains(names, id) && !slices.Contains(names, base) {
+		if base := cib.WithoutInstance(id); !slices.Contains(names, id) && !slices.Contains(names, base) {
 			continue
 		}
 		confirm := &command.ConfirmStopped{Resource: id, Node: out.Node}

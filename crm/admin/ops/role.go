@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
@@ -70,4 +69,4 @@ func obstacle(doc *cib.Document, id, role string) string {
 	return ""
 }
 
-func isStopped(role string) bool { return strings.EqualFold(role, "Stopped") }
+func isStopped(role string) bool { return cib.RoleOf(role) == cib.RoleStopped }

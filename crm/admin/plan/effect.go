@@ -66,8 +66,7 @@ func fencingTime(v *admin.View, summary []policy.Change, now time.Time) (longest
 // what is no operation: a live migration, and the end of a service with its node.
 func interruptions(summary []policy.Change, outages []forecast.Outage) (list []api.Interruption) {
 	place := func(id, node string) [2]string {
-		base, _, _ := strings.Cut(id, ":")
-		return [2]string{base, node}
+		return [2]string{cib.WithoutInstance(id), node}
 	}
 	left := map[[2]string][]*forecast.Outage{}
 	for i := range outages {

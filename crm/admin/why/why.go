@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/explain"
 	"github.com/quorate/quorate/crm/policy/model"
@@ -93,7 +94,7 @@ func waiting(l *api.Local, resource string) (list []string) {
 	}
 	for i := range l.Deferred {
 		d := &l.Deferred[i]
-		if id, _, _ := strings.Cut(d.Resource, ":"); id == resource || d.Resource == resource || d.Operation == "" {
+		if id := cib.WithoutInstance(d.Resource); id == resource || d.Resource == resource || d.Operation == "" {
 			list = append(list, fmt.Sprintf("Not begun yet: %s.", editor.DescribeDeferral(d)))
 		}
 	}

@@ -217,7 +217,7 @@ func related(conf *cib.Configuration, ids []string) func(id string) bool {
 		}
 	}
 	return func(id string) bool {
-		base, _, _ := strings.Cut(id, ":")
+		base := cib.WithoutInstance(id)
 		if t, known := top[base]; known {
 			return mine[t]
 		}

@@ -106,8 +106,8 @@ func resultEvents(before *command.State, results []command.Result, at time.Time)
 			p = &command.Pending{Node: r.Node, Resource: r.Recurring.Resource, Task: r.Recurring.Task, IntervalMS: r.Recurring.IntervalMS}
 		}
 		switch {
-		case p == nil || p.Task == "notify" || p.Task == "cancel":
-		case p.Task == "stonith":
+		case p == nil || p.Task == cib.OpNotify || p.Task == cib.OpCancel:
+		case p.Task == cib.OpFence:
 			out = append(out, fencingEvent(p, r, at))
 			if m := before.Member(p.Target); m != nil && m.Online && switchedOff(p, r, m) {
 				out = append(out, Event{Node, m.Name, at, map[string]string{"desc": "lost", "nodeid": strconv.Itoa(int(m.NodeID))}})

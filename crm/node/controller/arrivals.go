@@ -53,11 +53,11 @@ func (a *arrivals) forget(s *command.State, node string, now time.Duration) *com
 func (m *Member) repeatsProbe(r *command.Result) bool {
 	for _, last := range slices.Backward(m.outbox) {
 		if last.Local != nil && last.Local.Resource == r.Local.Resource {
-			return r.Local.Task == "monitor" && last.Local.Task == "monitor" && last.RC == r.RC && last.Status == r.Status
+			return r.Local.Task == cib.OpMonitor && last.Local.Task == cib.OpMonitor && last.RC == r.RC && last.Status == r.Status
 		}
 	}
 	id, own := r.Local.Resource, m.state.Member(m.cfg.Node)
 	known := own != nil && own.Incarnation == m.cfg.Incarnation && m.state.Document.Status.Node(m.cfg.Node).Resource(id) != nil
-	nothing := r.Local.Task == "monitor" && r.Status == command.StatusDone && r.RC == notRunning
+	nothing := r.Local.Task == cib.OpMonitor && r.Status == command.StatusDone && r.RC == notRunning
 	return known && nothing && slices.Contains(m.arrivals.resources, id) && !m.state.Claim(id, m.cfg.Node).Holds()
 }

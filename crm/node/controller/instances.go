@@ -43,11 +43,11 @@ func (r roles) of(x command.Instance) role {
 // after reports whether an instance is as an operation leaves it.
 func (r role) after(operation string) bool {
 	switch operation {
-	case "start":
+	case cib.OpStart:
 		return r.active
-	case "stop":
+	case cib.OpStop:
 		return !r.active
-	case "promote":
+	case cib.OpPromote:
 		return r.promoted
 	}
 	return !r.promoted
@@ -60,11 +60,11 @@ func firstProbes(s *command.State, graph *transition.Graph) map[command.Instance
 	add := func(resource, node string) {
 		if m := s.Node(node); m != nil && m.Online {
 			key := command.Instance{ID: familyName(resource), Node: node}
-			found[key] = append(found[key], command.Pending{Task: "monitor", Resource: resource, Node: node})
+			found[key] = append(found[key], command.Pending{Task: cib.OpMonitor, Resource: resource, Node: node})
 		}
 	}
 	for i := range s.Pending {
-		if p := &s.Pending[i]; p.Task == "monitor" && p.IntervalMS == 0 {
+		if p := &s.Pending[i]; p.Task == cib.OpMonitor && p.IntervalMS == 0 {
 			add(p.Resource, p.Node)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/transition"
 )
 
@@ -28,7 +29,7 @@ func stopsForQuorum(a *Answer) map[int]bool {
 	var todo []int
 	for i := range synapses {
 		x := &synapses[i].Action
-		if x.Kind == transition.ResourceOp && (x.Task == "stop" || x.Task == "demote") && needQuorum[withoutInstance(x.Resource.ID)] {
+		if x.Kind == transition.ResourceOp && (x.Task == cib.OpStop || x.Task == cib.OpDemote) && needQuorum[withoutInstance(x.Resource.ID)] {
 			todo = append(todo, i)
 		}
 	}

@@ -62,13 +62,13 @@ func activeByLog(s *command.State, node string) (here []string, elsewhere map[st
 			switch name := withoutInstance(h.ID); {
 			case st.Name == node && h.Active():
 				here = append(here, name)
-			case st.Name != node && (h.Active() || last != nil && last.Operation == "migrate_to"):
+			case st.Name != node && (h.Active() || last != nil && last.Operation == cib.OpMigrateTo):
 				elsewhere[name] = true
 			}
 		}
 	}
 	for i := range s.Pending {
-		if p := &s.Pending[i]; p.Node != node && (p.Task == "start" || strings.HasPrefix(p.Task, "migrate_")) {
+		if p := &s.Pending[i]; p.Node != node && (p.Task == cib.OpStart || strings.HasPrefix(p.Task, "migrate_")) {
 			elsewhere[withoutInstance(p.Resource)] = true
 		}
 	}

@@ -65,5 +65,5 @@ func loadLimit(doc *cib.Document, node string) int {
 
 // relieves reports whether an operation takes work from its node, or leads up to that. The load holds none of them back.
 func relieves(task string) bool {
-	return task == "stop" || task == "demote" || task == "cancel" || task == "notify"
+	return task == cib.OpStop || task == cib.OpDemote || task == cib.OpCancel || task == cib.OpNotify
 }

@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -16,7 +17,7 @@ func (m *Member) ownOperations() (list []*command.Pending) {
 		list = append(list, &p)
 	}
 	for i := range m.outbox {
-		if p := m.outbox[i].Local; p != nil && p.Task != "stonith" {
+		if p := m.outbox[i].Local; p != nil && p.Task != cib.OpFence {
 			list = append(list, p)
 		}
 	}
@@ -35,13 +36,13 @@ func (m *Member) conflicts() func(p *command.Pending) bool {
 	sought := map[agent]bool{}
 	for _, p := range own {
 		families[related.family(p.Resource)] = true
-		if p.Task == "monitor" {
+		if p.Task == cib.OpMonitor {
 			// What a probe finds may be the same service under a former name.
 			sought[agent{p.Class, p.Provider, p.Type}] = true
 		}
 	}
 	return func(p *command.Pending) bool {
-		return p.Task != "stonith" && (families[related.family(p.Resource)] || sought[agent{p.Class, p.Provider, p.Type}])
+		return p.Task != cib.OpFence && (families[related.family(p.Resource)] || sought[agent{p.Class, p.Provider, p.Type}])
 	}
 }
 

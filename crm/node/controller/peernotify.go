@@ -76,7 +76,7 @@ func (m *Member) PeerNotice(n PeerNotice, wall time.Time) {
 	}
 	answer := PeerNotice{Peer: n.Peer, Number: n.Number}
 	p := *n.Notify
-	if p.Task != "notify" || p.Node != m.cfg.Node || p.IntervalMS != 0 || !m.mayNotify(p.Resource) {
+	if p.Task != cib.OpNotify || p.Node != m.cfg.Node || p.IntervalMS != 0 || !m.mayNotify(p.Resource) {
 		m.peerNotices = append(m.peerNotices, answer)
 		return
 	}
@@ -94,5 +94,5 @@ func (m *Member) mayNotify(resource string) bool {
 		return false
 	}
 	return !cib.IsTrue(options.At(m.state.Document, m.state.Now()).Node(m.cfg.Node).Text("maintenance")) &&
-		!slices.ContainsFunc(m.ownOperations(), func(p *command.Pending) bool { return p.Resource == resource && p.Task == "stop" })
+		!slices.ContainsFunc(m.ownOperations(), func(p *command.Pending) bool { return p.Resource == resource && p.Task == cib.OpStop })
 }

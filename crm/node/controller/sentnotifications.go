@@ -4,6 +4,7 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
@@ -52,7 +53,7 @@ func about(resource, node string, attr func(name string) string) (list []notice)
 // started or stopped knows nothing of what was told before.
 func (n sentNotifications) finished(f *command.Finished) {
 	node := f.Node
-	if f.Task == "notify" {
+	if f.Task == cib.OpNotify {
 		if f.Expected {
 			for _, told := range about(f.Resource, node, func(name string) string { return f.Attributes[name] }) {
 				n[told] = true
@@ -65,7 +66,7 @@ func (n sentNotifications) finished(f *command.Finished) {
 	}
 	maps.DeleteFunc(n, func(told notice, _ bool) bool {
 		return familyName(told.resource) == familyName(f.Resource) &&
-			(told.operation == f.Task && told.of == instance(f.Resource, node) || told.to == node && (f.Task == "start" || f.Task == "stop"))
+			(told.operation == f.Task && told.of == instance(f.Resource, node) || told.to == node && (f.Task == cib.OpStart || f.Task == cib.OpStop))
 	})
 }
 
@@ -88,7 +89,7 @@ func (n sentNotifications) decided(graph *transition.Graph) {
 
 // knows reports whether the instance that a notifies has been told all of it.
 func (n sentNotifications) knows(a *transition.Action) bool {
-	if len(n) == 0 || a.Task != "notify" || a.Resource == nil {
+	if len(n) == 0 || a.Task != cib.OpNotify || a.Resource == nil {
 		return false
 	}
 	return n.has(about(a.Resource.ID, a.Node, attributesOf(a)))

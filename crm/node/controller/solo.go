@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
@@ -42,7 +43,7 @@ func (t *soloTransition) end(id command.ActionID, ok bool) {
 func keptRunning(a *Answer) map[int]*transition.Action {
 	wanted, kept := stopsForQuorum(a), map[int]*transition.Action{}
 	for x := range a.progress.All() {
-		if (x.Task == "stop" || x.Task == "demote") && !wanted[x.Number] {
+		if (x.Task == cib.OpStop || x.Task == cib.OpDemote) && !wanted[x.Number] {
 			kept[x.Number] = x
 		}
 	}
@@ -118,7 +119,7 @@ func (m *Member) walkSolo(wall time.Time) {
 func (m *Member) fireSolo(a *transition.Action, wall time.Time) transition.Outcome {
 	here := a.Node == m.cfg.Node && a.Router == ""
 	// A probe is no change: after a restart of the process it tells what is there to be stopped.
-	ends := a.Task == "stop" || a.Task == "demote" || probe(a)
+	ends := a.Task == cib.OpStop || a.Task == cib.OpDemote || probe(a)
 	switch {
 	case m.solo.kept[a.Number] != nil:
 		return transition.Deferred
@@ -126,14 +127,14 @@ func (m *Member) fireSolo(a *transition.Action, wall time.Time) transition.Outco
 		return transition.Done
 	case a.Kind != transition.ResourceOp, withheld(m.state, a):
 		return transition.Deferred
-	case a.Task == "notify":
+	case a.Task == cib.OpNotify:
 		return m.notifySolo(a, wall)
 	case ends && here:
 		m.solo.inFlight[m.runOwn(pendingOf(a), wall)] = a.Number
 		return transition.InFlight
 	case ends && a.Node != m.cfg.Node:
 		return transition.Done // nobody here can wait for other nodes: what runs here must end in time
-	case a.Task == "cancel" && a.Node == m.cfg.Node:
+	case a.Task == cib.OpCancel && a.Node == m.cfg.Node:
 		return transition.Done // a stop ends the monitors as well
 	}
 	return transition.Deferred
@@ -143,13 +144,13 @@ func (m *Member) fireSolo(a *transition.Action, wall time.Time) transition.Outco
 func (m *Member) notifySolo(a *transition.Action, wall time.Time) transition.Outcome {
 	t, p := m.solo, pendingOf(a)
 	operation := notifyOperation(&p)
-	if a.Node != m.cfg.Node || a.Router != "" || operation != "stop" && operation != "demote" {
+	if a.Node != m.cfg.Node || a.Router != "" || operation != cib.OpStop && operation != cib.OpDemote {
 		return transition.Done
 	}
 	if !narrow(&p, func(x command.Instance) bool { return x.Node == m.cfg.Node && !t.leavesOut(operation, x) }) {
 		return transition.Done
 	}
-	if operation == "stop" {
+	if operation == cib.OpStop {
 		t.preStop[p.Resource] = p
 	}
 	if m.notices.sent(&p) {
@@ -179,7 +180,7 @@ func (m *Member) runOwn(p command.Pending, wall time.Time) command.ActionID {
 func (m *Member) soloFinished(p *command.Pending, r *command.Result) {
 	delete(m.soloRuns, p.ID)
 	// What an agent makes of a notification is its own matter.
-	ok := p.Task == "notify" || r.Status == command.StatusDone && r.RC == p.ExpectedRC
+	ok := p.Task == cib.OpNotify || r.Status == command.StatusDone && r.RC == p.ExpectedRC
 	m.notices.finished(&command.Finished{Pending: *p, Expected: ok})
 	switch {
 	case !changes(p.Task, p.IntervalMS):
@@ -196,7 +197,7 @@ func (m *Member) soloFinished(p *command.Pending, r *command.Result) {
 		return
 	}
 	m.solo.end(p.ID, ok)
-	if post, notified := m.solo.preStop[p.Resource]; notified && p.Task == "stop" && ok {
+	if post, notified := m.solo.preStop[p.Resource]; notified && p.Task == cib.OpStop && ok {
 		// The graph has no notification after a stop, since no instance is left here to get it. Nothing waits for the answers.
 		post.Attributes = maps.Clone(post.Attributes)
 		post.Attributes[notifyPrefix+"type"], post.Attributes[notifyPrefix+"key_type"] = "post", "post"

@@ -3,6 +3,7 @@ package controller
 import (
 	"time"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
@@ -50,7 +51,7 @@ func (s storms) applied(o *command.Outcome, now time.Duration) {
 
 // until is when a start may begin; 0 = now. Old entries go.
 func (s storms) until(a *transition.Action, now time.Duration) time.Duration {
-	if a.Task != "start" || a.Resource == nil {
+	if a.Task != cib.OpStart || a.Resource == nil {
 		return 0
 	}
 	key := stormKey{familyName(a.Resource.ID), a.Node}

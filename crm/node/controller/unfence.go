@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
 )
@@ -25,7 +26,7 @@ func unfence(s *command.State, graph *transition.Graph) *transition.Graph {
 		number++
 		more := *graph
 		more.Synapses = append(slices.Clip(graph.Synapses), transition.Synapse{Action: transition.Action{Number: number,
-			Operation: &transition.Operation{Kind: transition.ClusterOp, Task: "stonith", Key: "stonith-" + st.Name + "-on",
+			Operation: &transition.Operation{Kind: transition.ClusterOp, Task: cib.OpFence, Key: "stonith-" + st.Name + "-on",
 				Attributes: []transition.Attr{{Name: "CRM_meta_stonith_action", Value: "on"}}},
 			Place: &transition.Place{Node: st.Name, NodeID: st.ID}}})
 		graph = &more

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/agents/executor"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/node/operation"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
@@ -137,7 +138,7 @@ func (n *Node) take(list []Action) {
 		}
 		n.newest, n.inUse = dispatch, true
 		key, process := operation.KeyOf(p.ID), membership.Incarnation(p.Incarnation)
-		if p.Task == "cancel" {
+		if p.Task == cib.OpCancel {
 			n.exec.Cancel(n.now, operation.Cancel(p, key, p.Index, process))
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
 )
@@ -157,9 +158,9 @@ func (r *Relay) Do(w World, p command.Pending) {
 		r.member.Finished(p.ID, command.Result{RC: int(rc), Status: status, ExitReason: reason, LastChange: w.Wall.Unix()})
 	}
 	active := c != nil && !c.stopped && known.HeldBy(r.name, c.number) && !known.Absent
-	probe := p.Task == "monitor" && p.IntervalMS == 0
+	probe := p.Task == cib.OpMonitor && p.IntervalMS == 0
 	switch {
-	case p.Task == "stop":
+	case p.Task == cib.OpStop:
 		if c != nil {
 			r.cancelOpening(&w, c)
 			c.stopped = true
@@ -169,11 +170,11 @@ func (r *Relay) Do(w World, p command.Pending) {
 		answer(agents.RCNotInstalled, command.StatusNotInstalled, command.NoConnections)
 	case c != nil && c.opening != nil && w.Quorate:
 		c.waiting = append(c.waiting, p)
-	case p.Task == "start" || p.Task == "migrate_from":
+	case p.Task == cib.OpStart || p.Task == cib.OpMigrateFrom:
 		r.open(&w, &p)
 	case probe && c == nil && w.Quorate && p.Index != 0 && r.resumes(w.State, known):
 		r.open(&w, &p) // an earlier process of this member has held it
-	case active || p.Task == "cancel":
+	case active || p.Task == cib.OpCancel:
 		answer(agents.RCOK, command.StatusDone, "")
 	case probe || p.ExpectedRC == int(agents.RCNotRunning):
 		if c != nil && c.opening == nil && !c.stopped {
@@ -360,7 +361,7 @@ func pendingIn(s *command.State, relay string) pendingActions {
 		case held[p.Node]:
 			found.actions[p.Node] = append(found.actions[p.Node], p)
 		}
-		if p.Task == "migrate_to" || p.Task == "migrate_from" {
+		if p.Task == cib.OpMigrateTo || p.Task == cib.OpMigrateFrom {
 			found.migrating[p.Resource] = true
 		}
 	}

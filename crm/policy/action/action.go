@@ -18,33 +18,6 @@ import (
 	"github.com/quorate/quorate/crm/rule"
 )
 
-// Names of operations (docs/policy/actions.md 1).
-const (
-	TaskStart         = "start"
-	TaskStop          = "stop"
-	TaskPromote       = "promote"
-	TaskDemote        = "demote"
-	TaskMonitor       = "monitor"
-	TaskNotify        = "notify"
-	TaskNotified      = "notified"
-	TaskRunning       = "running"
-	TaskStopped       = "stopped"
-	TaskPromoted      = "promoted"
-	TaskDemoted       = "demoted"
-	TaskMigrateTo     = "migrate_to"
-	TaskMigrateFrom   = "migrate_from"
-	TaskReload        = "reload-agent"
-	TaskCancel        = "cancel"
-	TaskDelete        = "delete"
-	TaskClearFailures = "clear_failcount"
-	TaskDeleteHistory = "lrm_delete"
-	TaskFence         = "stonith"
-	TaskShutdown      = "do_shutdown"
-	TaskMinimum       = "one-or-more"
-	TaskLoadStopped   = "load_stopped"
-	TaskMaintenance   = "maintenance_nodes"
-)
-
 // Key returns the identity of a resource's operation; the interval is in milliseconds.
 func Key(id, task string, intervalMS int64) string {
 	if intervalMS == 0 {
@@ -78,7 +51,7 @@ func ask(c *model.Cluster, r *model.Resource, key, task string, intervalMS int64
 		}
 		a = c.NewAction(r, key, task, intervalMS, node)
 		a.Optional, a.Runnable = optional, true
-		a.ControllerSide = task == TaskDeleteHistory
+		a.ControllerSide = task == cib.OpDeleteHistory
 		if r != nil {
 			prepare(c, a)
 		}
@@ -104,7 +77,7 @@ func existing(c *model.Cluster, r *model.Resource, key, task string, intervalMS 
 	if r == nil {
 		return c.ClusterAction(key)
 	}
-	if task == TaskMonitor && intervalMS == 0 {
+	if task == cib.OpMonitor && intervalMS == 0 {
 		r.Spread()
 		if node == nil {
 			if key == "" {
@@ -144,7 +117,7 @@ func sameKey(a, b string) bool {
 func prepare(c *model.Cluster, a *model.Action) {
 	r := a.Resource
 	switch a.Task {
-	case TaskStart, TaskPromote:
+	case cib.OpStart, cib.OpPromote:
 		a.Needs = r.Requires
 	}
 	if r.Kind != cib.Primitive {
@@ -226,7 +199,7 @@ func Evaluate(c *model.Cluster, a *model.Action) {
 		a.Runnable = false
 	case !a.ControllerSide && !n.Online && (!n.IsGuestKind() || n.Reset):
 		a.Runnable = false
-		if r.Managed && a.Task == TaskStop && !n.Unclean {
+		if r.Managed && a.Task == cib.OpStop && !n.Unclean {
 			Fence(c, n, "stop is unrunnable", false)
 		}
 	case !a.ControllerSide && n.Pending:
@@ -297,7 +270,7 @@ func Find(r *model.Resource, key string, node *model.Node) *model.Action {
 // any. nil = none. An action that became a cancellation is found by its new task only.
 func FindTask(r *model.Resource, task string, node *model.Node) *model.Action {
 	list := r.Others
-	if task == TaskMonitor {
+	if task == cib.OpMonitor {
 		r.Spread()
 		list = r.Actions
 	}
@@ -311,12 +284,12 @@ func FindTask(r *model.Resource, task string, node *model.Node) *model.Action {
 
 // Stop returns the stop of r on node.
 func Stop(c *model.Cluster, r *model.Resource, node *model.Node, optional bool) *model.Action {
-	return operation(c, r, TaskStop, 0, node, optional)
+	return operation(c, r, cib.OpStop, 0, node, optional)
 }
 
 // Start returns the start of r on node. It becomes required only if it may run.
 func Start(c *model.Cluster, r *model.Resource, node *model.Node, optional bool) *model.Action {
-	a := operation(c, r, TaskStart, 0, node, true)
+	a := operation(c, r, cib.OpStart, 0, node, true)
 	if !optional && a.Runnable {
 		a.Optional = false
 		if !r.Managed {
@@ -328,24 +301,24 @@ func Start(c *model.Cluster, r *model.Resource, node *model.Node, optional bool)
 
 // Promote returns the promote of r on node.
 func Promote(c *model.Cluster, r *model.Resource, node *model.Node, optional bool) *model.Action {
-	return operation(c, r, TaskPromote, 0, node, optional)
+	return operation(c, r, cib.OpPromote, 0, node, optional)
 }
 
 // Demote returns the demote of r on node.
 func Demote(c *model.Cluster, r *model.Resource, node *model.Node, optional bool) *model.Action {
-	return operation(c, r, TaskDemote, 0, node, optional)
+	return operation(c, r, cib.OpDemote, 0, node, optional)
 }
 
 // Delete returns the clean-up of what the executor on node keeps about r.
 func Delete(c *model.Cluster, r *model.Resource, node *model.Node, optional bool) *model.Action {
-	return operation(c, r, TaskDelete, 0, node, optional)
+	return operation(c, r, cib.OpDelete, 0, node, optional)
 }
 
 // ClearFailcount returns the (required) event that removes the fail count of r on node. The reason is for
 // the administrator's log. The failure of a remote connection keeps it from being tried again, which has to wait
 // for the fencing of the remote node (docs/policy/actions.md 9.4).
 func ClearFailcount(c *model.Cluster, r *model.Resource, node *model.Node, reason string) *model.Action {
-	a := operation(c, r, TaskClearFailures, 0, node, false)
+	a := operation(c, r, cib.OpClearFailures, 0, node, false)
 	if _, done := a.Meta["op_no_wait"]; !done {
 		SetMeta(a, "op_no_wait", "true")
 		c.Messages = append(c.Messages, model.Message{Text: "clearing failure of " + r.ID + " on " + node.Name + " because " + reason})
@@ -358,7 +331,7 @@ func ClearFailcount(c *model.Cluster, r *model.Resource, node *model.Node, reaso
 
 // DeleteHistory returns the (required) event that erases the history of r on node; the node need not be up.
 func DeleteHistory(c *model.Cluster, r *model.Resource, node *model.Node) *model.Action {
-	return operation(c, r, TaskDeleteHistory, 0, node, false)
+	return operation(c, r, cib.OpDeleteHistory, 0, node, false)
 }
 
 // Recurring returns the recurring operation of r on node; the interval is in milliseconds.
@@ -370,24 +343,24 @@ func Recurring(c *model.Cluster, r *model.Resource, task string, intervalMS int6
 func Probe(c *model.Cluster, r *model.Resource, node *model.Node) *model.Action {
 	if n := len(r.Actions); n > 0 {
 		// The probes of a resource on all nodes share one key, which is worth not making anew.
-		if last := r.Actions[n-1]; last.Task == TaskMonitor && last.Interval == 0 {
-			return New(c, r, last.Key, TaskMonitor, node, false)
+		if last := r.Actions[n-1]; last.Task == cib.OpMonitor && last.Interval == 0 {
+			return New(c, r, last.Key, cib.OpMonitor, node, false)
 		}
 	}
-	return operation(c, r, TaskMonitor, 0, node, false)
+	return operation(c, r, cib.OpMonitor, 0, node, false)
 }
 
 // ProbeRow starts a row of probes of r, or returns nil where each probe has to be an action of
 // its own: one might be found or asked for already, or differ from node to node.
 func ProbeRow(c *model.Cluster, r *model.Resource) *model.Row {
-	if len(r.Active) > 0 || r.LockNode != nil || r.Probes != nil || FindTask(r, TaskMonitor, nil) != nil || !values.SameParams(r) {
+	if len(r.Active) > 0 || r.LockNode != nil || r.Probes != nil || FindTask(r, cib.OpMonitor, nil) != nil || !values.SameParams(r) {
 		return nil
 	}
-	m := OpMeta(c, r, TaskMonitor, 0)
+	m := OpMeta(c, r, cib.OpMonitor, 0)
 	if m.Op != nil && m.Op.Config != nil && len(m.Op.Config.Params) > 0 {
 		return nil
 	}
-	w := c.NewRow(r, Key(r.ID, TaskMonitor, 0), TaskMonitor)
+	w := c.NewRow(r, Key(r.ID, cib.OpMonitor, 0), cib.OpMonitor)
 	w.Action.Op, w.Action.Runnable, w.Action.TargetRC = m.Op, true, 7 // not running
 	return w
 }
@@ -405,7 +378,7 @@ func PseudoKey(c *model.Cluster, r *model.Resource, key, task string, optional, 
 		a.Optional = optional
 		if r != nil {
 			switch task {
-			case TaskStart, TaskPromote:
+			case cib.OpStart, cib.OpPromote:
 				a.Needs = r.Requires
 			}
 		}

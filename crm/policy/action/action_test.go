@@ -32,7 +32,7 @@ func fencing(c *model.Cluster) { c.HaveFencingDevice, c.Options.FencingEnabled =
 func TestNew_Identity(t *testing.T) {
 	t.Parallel()
 	c, r, n1, n2 := cluster()
-	unplaced := New(c, r, Key("A", TaskStart, 0), TaskStart, nil, true)
+	unplaced := New(c, r, Key("A", cib.OpStart, 0), cib.OpStart, nil, true)
 	if unplaced.Runnable {
 		t.Error("an action without a node is runnable")
 	}
@@ -43,7 +43,7 @@ func TestNew_Identity(t *testing.T) {
 	if other := Start(c, r, n2, true); other == placed || other.Number != 2 {
 		t.Errorf("a request for another node found number %d, want a new action 2", other.Number)
 	}
-	if any := New(c, r, "a_START_0", TaskStart, nil, true); any != placed {
+	if any := New(c, r, "a_START_0", cib.OpStart, nil, true); any != placed {
 		t.Error("keys are compared with case")
 	}
 	Start(c, r, n1, false)
@@ -63,7 +63,7 @@ func TestNew_Unmanaged(t *testing.T) {
 	if a := Stop(c, r, n1, false); !a.Optional {
 		t.Error("the stop of an unmanaged resource is required")
 	}
-	if a := Recurring(c, r, TaskMonitor, 10000, n1, false); a.Optional || a.Key != "A_monitor_10000" {
+	if a := Recurring(c, r, cib.OpMonitor, 10000, n1, false); a.Optional || a.Key != "A_monitor_10000" {
 		t.Errorf("the recurring monitor of an unmanaged resource: optional %v, key %s", a.Optional, a.Key)
 	}
 }
@@ -77,34 +77,34 @@ func TestEvaluate(t *testing.T) {
 		runnable bool
 		reason   string
 	}{
-		{"online", func(*model.Cluster, *model.Resource, *model.Node) {}, TaskStart, true, ""},
-		{"offline", func(_ *model.Cluster, _ *model.Resource, n *model.Node) { n.Online = false }, TaskStart, false, ""},
-		{"offline and controller-side", func(_ *model.Cluster, _ *model.Resource, n *model.Node) { n.Online = false }, TaskDeleteHistory, true, ""},
-		{"pending", func(_ *model.Cluster, _ *model.Resource, n *model.Node) { n.Pending = true }, TaskMonitor, false, ""},
-		{"no quorum, stop", func(c *model.Cluster, _ *model.Resource, _ *model.Node) { c.Options.Quorate = false }, TaskStart, false, "no quorum"},
-		{"no quorum, needs nothing", func(c *model.Cluster, _ *model.Resource, _ *model.Node) { c.Options.Quorate = false }, TaskStop, true, ""},
+		{"online", func(*model.Cluster, *model.Resource, *model.Node) {}, cib.OpStart, true, ""},
+		{"offline", func(_ *model.Cluster, _ *model.Resource, n *model.Node) { n.Online = false }, cib.OpStart, false, ""},
+		{"offline and controller-side", func(_ *model.Cluster, _ *model.Resource, n *model.Node) { n.Online = false }, cib.OpDeleteHistory, true, ""},
+		{"pending", func(_ *model.Cluster, _ *model.Resource, n *model.Node) { n.Pending = true }, cib.OpMonitor, false, ""},
+		{"no quorum, stop", func(c *model.Cluster, _ *model.Resource, _ *model.Node) { c.Options.Quorate = false }, cib.OpStart, false, "no quorum"},
+		{"no quorum, needs nothing", func(c *model.Cluster, _ *model.Resource, _ *model.Node) { c.Options.Quorate = false }, cib.OpStop, true, ""},
 		{"freeze, inactive", func(c *model.Cluster, _ *model.Resource, _ *model.Node) {
 			c.Options.Quorate, c.Options.QuorumPolicy = false, model.QuorumFreeze
-		}, TaskStart, false, "quorum freeze"},
+		}, cib.OpStart, false, "quorum freeze"},
 		{"freeze, active", func(c *model.Cluster, r *model.Resource, n *model.Node) {
 			c.Options.Quorate, c.Options.QuorumPolicy = false, model.QuorumFreeze
 			r.Active, r.Role, r.Next = []*model.Node{n}, model.RoleStarted, model.RoleStarted
-		}, TaskStart, true, ""},
+		}, cib.OpStart, true, ""},
 		{"freeze, role would rise", func(c *model.Cluster, r *model.Resource, n *model.Node) {
 			c.Options.Quorate, c.Options.QuorumPolicy = false, model.QuorumFreeze
 			r.Active, r.Role, r.Next = []*model.Node{n}, model.RoleUnpromoted, model.RolePromoted
-		}, TaskPromote, false, "quorum freeze"},
+		}, cib.OpPromote, false, "quorum freeze"},
 		{"demote, promoted", func(c *model.Cluster, r *model.Resource, n *model.Node) {
 			c.Options.Quorate, c.Options.QuorumPolicy = false, model.QuorumDemote
 			r.Active, r.Role = []*model.Node{n}, model.RolePromoted
-		}, TaskStart, true, ""},
+		}, cib.OpStart, true, ""},
 		{"demote, started", func(c *model.Cluster, r *model.Resource, n *model.Node) {
 			c.Options.Quorate, c.Options.QuorumPolicy = false, model.QuorumDemote
 			r.Active, r.Role = []*model.Node{n}, model.RoleStarted
-		}, TaskStart, false, "no quorum"},
+		}, cib.OpStart, false, "no quorum"},
 		{"ignore", func(c *model.Cluster, _ *model.Resource, _ *model.Node) {
 			c.Options.Quorate, c.Options.QuorumPolicy = false, model.QuorumIgnore
-		}, TaskStart, true, ""},
+		}, cib.OpStart, true, ""},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -246,7 +246,7 @@ func TestCompare(t *testing.T) {
 	}
 	started := func(e cib.HistoryOp) cib.HistoryOp {
 		if e.Operation == "" {
-			e.Operation = TaskStart
+			e.Operation = cib.OpStart
 		}
 		return e
 	}
@@ -273,9 +273,9 @@ func TestCompare(t *testing.T) {
 			cib.HistoryOp{OpDigest: digest("a", "1", "passwd", "p"), SecureDigest: digest("a", "1"), SecureParams: " passwd ", FeatureSet: "3.16.0"}, false, Changed},
 		{"only a secret, recorded by an old cluster", params("a", "1", "passwd", "?"), params("timeout2", "5"),
 			cib.HistoryOp{OpDigest: digest("a", "1", "passwd", "p"), SecureDigest: digest("a", "1"), SecureParams: " passwd ", FeatureSet: "3.0.14"}, true, Restart},
-		{"promote counts as start", params("ip", "1"), nil, cib.HistoryOp{Operation: TaskPromote, OpDigest: digest("ip", "1")}, false, Same},
+		{"promote counts as start", params("ip", "1"), nil, cib.HistoryOp{Operation: cib.OpPromote, OpDigest: digest("ip", "1")}, false, Same},
 		{"recurring with its timeout", params("ip", "1"), nil,
-			cib.HistoryOp{Operation: TaskMonitor, Interval: 10000, OpDigest: digest("CRM_meta_timeout", "20000", "ip", "1")}, false, Same},
+			cib.HistoryOp{Operation: cib.OpMonitor, Interval: 10000, OpDigest: digest("CRM_meta_timeout", "20000", "ip", "1")}, false, Same},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -283,7 +283,7 @@ func TestCompare(t *testing.T) {
 			c, r, n, _ := cluster()
 			r.Config = &cib.Resource{ID: "A", Params: tt.params}
 			if tt.opParams != nil {
-				r.Ops = []*model.Op{{Name: TaskStart, Enabled: true, Config: &cib.Operation{Name: TaskStart, Params: tt.opParams}}}
+				r.Ops = []*model.Op{{Name: cib.OpStart, Enabled: true, Config: &cib.Operation{Name: cib.OpStart, Params: tt.opParams}}}
 			}
 			e := started(tt.entry)
 			if got, _ := Compare(c, r, n, &e); got != tt.want {
@@ -312,7 +312,7 @@ func TestClearFailcount_OneMessage(t *testing.T) {
 func TestOpMeta_PlainOperations(t *testing.T) {
 	t.Parallel()
 	c := &model.Cluster{Doc: &cib.Document{}}
-	for _, task := range []string{TaskStart, TaskStop} {
+	for _, task := range []string{cib.OpStart, cib.OpStop} {
 		r := &model.Resource{ID: "a", Kind: cib.Primitive, Config: &cib.Resource{ID: "a"}}
 		if got, want := OpMeta(c, r, task, 0).Meta, values.OpMeta(c, r, task, 0, nil); !maps.Equal(got, want) {
 			t.Errorf("OpMeta(%s) = %v, want %v", task, got, want)

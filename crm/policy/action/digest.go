@@ -95,11 +95,11 @@ func without(set []transition.Attr, drop func(name string) bool) []transition.At
 // counts as its start.
 func compared(entry *cib.HistoryOp) string {
 	switch entry.Operation {
-	case TaskPromote, TaskDemote, TaskMigrateFrom:
-		return TaskStart
-	case TaskMonitor:
+	case cib.OpPromote, cib.OpDemote, cib.OpMigrateFrom:
+		return cib.OpStart
+	case cib.OpMonitor:
 		if entry.Interval == 0 {
-			return TaskStart
+			return cib.OpStart
 		}
 	}
 	return entry.Operation
@@ -114,7 +114,7 @@ func Compare(c *model.Cluster, r *model.Resource, node *model.Node, entry *cib.H
 
 // StartDigest is the digest of the parameters that a start of r on node would have now.
 func StartDigest(c *model.Cluster, r *model.Resource, node *model.Node) string {
-	return transition.Digest(digestSet(c, r, TaskStart, 0, node))
+	return transition.Digest(digestSet(c, r, cib.OpStart, 0, node))
 }
 
 // SecretsOnly reports whether the parameters that are not secret are those with which a recorded operation
@@ -136,14 +136,14 @@ type DigestOf struct {
 // Digests returns the digests that a start of r on node would have now, with other values for some parameters. What is private
 // and what can be reloaded is known from its history there.
 func Digests(c *model.Cluster, r *model.Resource, node *model.Node, history []cib.HistoryOp, other map[string]string) []DigestOf {
-	set := without(digestSet(c, r, TaskStart, 0, node), func(name string) bool { _, found := other[name]; return found })
+	set := without(digestSet(c, r, cib.OpStart, 0, node), func(name string) bool { _, found := other[name]; return found })
 	for name, value := range other {
 		set = append(set, transition.Attr{Name: name, Value: value})
 	}
 	slices.SortFunc(set, func(a, b transition.Attr) int { return strings.Compare(a.Name, b.Name) })
 	var last cib.HistoryOp // the start, or what brought the resource there instead
 	for _, e := range history {
-		if compared(&e) == TaskStart && (last.RestartDigest == "" || e.CallID > last.CallID) {
+		if compared(&e) == cib.OpStart && (last.RestartDigest == "" || e.CallID > last.CallID) {
 			last = e
 		}
 	}

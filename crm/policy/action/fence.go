@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strconv"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 )
 
@@ -68,7 +69,7 @@ func FenceAction(c *model.Cluster, node *model.Node, op string, optional bool, r
 	key := "stonith-" + node.Name + "-" + op
 	a := c.ClusterAction(key)
 	if a == nil {
-		a = c.NewAction(nil, key, TaskFence, 0, node)
+		a = c.NewAction(nil, key, cib.OpFence, 0, node)
 		a.Optional, a.Runnable = true, true
 		a.Meta = map[string]string{"on_node": node.Name, "on_node_uuid": node.ID, "stonith_action": op}
 		if unfencingDigests(c, a) && op == "on" {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/model"
 )
 
@@ -62,7 +63,7 @@ func TestProbeRow_OneRelationForAll(t *testing.T) {
 		if x.Number != i+1 {
 			t.Errorf("action %d has number %d", i+1, x.Number)
 		}
-		if x.Task == TaskMonitor && (x.Optional || !x.Runnable || x.TargetRC != 7 || len(x.Resource.Actions) != 3 || x.Resource.Probe(x.Node) != x) {
+		if x.Task == cib.OpMonitor && (x.Optional || !x.Runnable || x.TargetRC != 7 || len(x.Resource.Actions) != 3 || x.Resource.Probe(x.Node) != x) {
 			t.Errorf("probe %d is %+v, want one that is required and can run, in the lists of its resource", x.Number, x)
 		}
 	}
@@ -76,7 +77,7 @@ func TestProbeRow_Spreads(t *testing.T) {
 	t.Parallel()
 	for name, ask := range map[string]func(c *model.Cluster, a, b *model.Resource, up *model.Action){
 		"one probe":      func(_ *model.Cluster, a, _ *model.Resource, _ *model.Action) { a.Probe(a.Row.Node(1)) },
-		"the task":       func(_ *model.Cluster, a, _ *model.Resource, _ *model.Action) { FindTask(a, TaskMonitor, nil) },
+		"the task":       func(_ *model.Cluster, a, _ *model.Resource, _ *model.Action) { FindTask(a, cib.OpMonitor, nil) },
 		"the same again": func(c *model.Cluster, a, _ *model.Resource, _ *model.Action) { Probe(c, a, a.Row.Node(0)) },
 		"a stronger effect": func(c *model.Cluster, a, _ *model.Resource, up *model.Action) {
 			Relate(c, a.Row.Action, up, model.Gate)
@@ -131,7 +132,7 @@ func TestProbeRow_None(t *testing.T) {
 		"probed": func(c *model.Cluster, r *model.Resource, n *model.Node) { Probe(c, r, n) },
 		"in row": func(c *model.Cluster, r *model.Resource, _ *model.Node) { ProbeRow(c, r) },
 		"unplaced": func(c *model.Cluster, r *model.Resource, _ *model.Node) {
-			New(c, r, Key("A", TaskMonitor, 0), TaskMonitor, nil, true)
+			New(c, r, Key("A", cib.OpMonitor, 0), cib.OpMonitor, nil, true)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -109,9 +109,9 @@ func (a *assigner) failed(r *model.Resource) {
 	former := strings.Contains(r.HistoryID, ":") || r.Removed && r.Parent != nil
 	for _, act := range r.Actions {
 		switch {
-		case act.Task == "stop":
+		case act.Task == cib.OpStop:
 			act.Optional = false
-		case act.Task == "start", act.Interval != 0 && act.TargetRC != 7 && !former:
+		case act.Task == cib.OpStart, act.Interval != 0 && act.TargetRC != 7 && !former:
 			act.Runnable = false
 		}
 	}

@@ -110,7 +110,7 @@ func (b *builder) common(r *model.Resource, o map[string]string) {
 		case "unmanaged":
 			r.Managed = false
 		case "next":
-			r.Next = model.ParseRole(v)
+			r.Next = cib.RoleOf(v)
 		case "uncritical":
 			r.Critical = false
 		case "failed":
@@ -146,7 +146,7 @@ func (b *builder) activate(r *model.Resource, names, role string) {
 	}
 	r.Role = model.RoleStarted
 	if role != "" {
-		r.Role = model.ParseRole(role)
+		r.Role = cib.RoleOf(role)
 	}
 	r.Known = make([]bool, b.c.NodeCount())
 	for _, name := range strings.Split(names, ",") {
@@ -321,7 +321,7 @@ func (b *builder) line(text string) {
 	case "location": // location RSC NODE SCORE [role=R] [exclusive]
 		o := options(w[4:])
 		r := b.resource(w[1])
-		l := &model.Location{ID: "loc-" + w[1] + "-" + w[2], Resource: r, Role: model.ParseRole(o["role"]),
+		l := &model.Location{ID: "loc-" + w[1] + "-" + w[2], Resource: r, Role: cib.RoleOf(o["role"]),
 			Nodes: []model.LocationNode{{Node: b.node(w[2]), Score: b.number(w[3])}}}
 		if _, ok := o["exclusive"]; ok {
 			l.Discovery, r.ExclusiveDiscovery = model.DiscoverExclusive, true
@@ -331,7 +331,7 @@ func (b *builder) line(text string) {
 	case "colocate": // colocate DEPENDENT PRIMARY SCORE [role=R] [with-role=R] [influence=false] [attribute=A]
 		o := options(w[4:])
 		x := &model.Colocation{ID: "col-" + w[1] + "-" + w[2], Dependent: b.resource(w[1]), Primary: b.resource(w[2]), Score: b.number(w[3]),
-			DependentRole: model.ParseRole(o["role"]), PrimaryRole: model.ParseRole(o["with-role"]), Attribute: "#uname",
+			DependentRole: cib.RoleOf(o["role"]), PrimaryRole: cib.RoleOf(o["with-role"]), Attribute: "#uname",
 			Explicit: true}
 		x.Influence = x.Dependent.Critical && o["influence"] != "false"
 		if v := o["attribute"]; v != "" {
@@ -342,7 +342,7 @@ func (b *builder) line(text string) {
 		x.Primary.WithThis = append(x.Primary.WithThis, x)
 	case "ticket": // ticket RSC ROLE
 		r := b.resource(w[1])
-		r.Tickets = append(r.Tickets, &model.TicketConstraint{ID: "ticket", Resource: r, Ticket: &model.Ticket{ID: "t"}, Role: model.ParseRole(w[2])})
+		r.Tickets = append(r.Tickets, &model.TicketConstraint{ID: "ticket", Resource: r, Ticket: &model.Ticket{ID: "t"}, Role: cib.RoleOf(w[2])})
 	case "origins":
 	default:
 		b.fail("line %q", text)

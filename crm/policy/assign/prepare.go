@@ -162,7 +162,7 @@ func (a *assigner) banFailed(r *model.Resource, n *model.Node) {
 		return
 	}
 	for _, act := range r.Actions {
-		if act.Task == "clear_failcount" && act.Node == n {
+		if act.Task == cib.OpClearFailures && act.Node == n {
 			return
 		}
 	}

@@ -363,7 +363,7 @@ func (in *Instance) nowhere(c *model.Cluster, r *model.Resource) []string {
 	switch {
 	case c.Options.StopAll:
 		return []string{r.ID + " runs nowhere: the property stop-all-resources is true."}
-	case strings.EqualFold(r.TargetRole, "Stopped"):
+	case cib.RoleOf(r.TargetRole) == cib.RoleStopped:
 		return []string{r.ID + " runs nowhere: its meta attribute target-role is Stopped."}
 	case r.Removed:
 		return []string{r.ID + " runs nowhere: it is not in the configuration any more."}

@@ -265,7 +265,7 @@ func (w *whatIf) failure(id string, node *model.Node) error {
 		}
 		interval := int64(0)
 		for _, op := range r.Ops {
-			if op.Name == "monitor" && op.Enabled && op.IntervalMS > 0 && (op.Role == model.RoleUnknown || op.Role == r.Role) {
+			if op.Name == cib.OpMonitor && op.Enabled && op.IntervalMS > 0 && (op.Role == model.RoleUnknown || op.Role == r.Role) {
 				interval = op.IntervalMS
 				break
 			}

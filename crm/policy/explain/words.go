@@ -54,7 +54,7 @@ func words(c *model.Cluster, r *model.Resource, n *model.Node, o model.Origin) s
 	case model.OriginShutdownLock:
 		return fmt.Sprintf("locked to %s, which was shut down (property shutdown-lock)", o.ID)
 	case model.OriginTargetRole:
-		if strings.EqualFold(r.TargetRole, "Stopped") {
+		if cib.RoleOf(r.TargetRole) == cib.RoleStopped {
 			return "its meta attribute target-role is Stopped"
 		}
 		return "it is to be stopped"
@@ -230,7 +230,7 @@ func blockedBy(c *model.Cluster, r *model.Resource) string {
 			continue
 		}
 		why := "on-fail=block"
-		if f.Op.Operation == "stop" && !c.Options.FencingEnabled {
+		if f.Op.Operation == cib.OpStop && !c.Options.FencingEnabled {
 			why = "fencing is off, so nobody can make sure that it has stopped"
 		}
 		return fmt.Sprintf(`the cluster leaves it alone, as its %s on %s failed: %s (%s); repair it, then "crm resource cleanup %s"`,
@@ -289,7 +289,7 @@ func roleSentences(c *model.Cluster, r *model.Resource) []string {
 		return []string{"It is promoted there."}
 	case r.Next == model.RolePromoted:
 		return []string{fmt.Sprintf("It is promoted there with promotion score %s%s.", Number(score), why)}
-	case model.ParseRole(r.TargetRole) == model.RoleUnpromoted:
+	case cib.RoleOf(r.TargetRole) == model.RoleUnpromoted:
 		return []string{"It is not promoted: its meta attribute target-role is Unpromoted."}
 	case score <= model.MinInfinity:
 		return []string{fmt.Sprintf("It may not be promoted there%s.", why)}
@@ -325,18 +325,18 @@ func highest(r *model.Resource) model.Role {
 // cannot. Probes are left out when there is anything else.
 func todo(r *model.Resource) (todo, blocked []string) {
 	var probes []string
-	for _, task := range [...]string{"migrate_to", "migrate_from", "demote", "stop", "start", "reload", "reload-agent", "promote", "monitor", "cancel"} {
+	for _, task := range [...]string{cib.OpMigrateTo, cib.OpMigrateFrom, cib.OpDemote, cib.OpStop, cib.OpStart, cib.OpReload, cib.OpReloadAgent, cib.OpPromote, cib.OpMonitor, cib.OpCancel} {
 		for _, a := range r.Actions {
-			if a.Task != task || a.Pseudo && task != "stop" {
+			if a.Task != task || a.Pseudo && task != cib.OpStop {
 				continue
 			}
 			text := actionText(a)
 			switch {
-			case a.InGraph && task == "monitor" && a.Interval == 0:
+			case a.InGraph && task == cib.OpMonitor && a.Interval == 0:
 				probes = append(probes, text)
 			case a.InGraph:
 				todo = append(todo, text)
-			case a.Runnable || task == "monitor" || task == "cancel":
+			case a.Runnable || task == cib.OpMonitor || task == cib.OpCancel:
 			case a.Optional && (a.Reason == "" || a.Node != nil && slices.Contains(r.Active, a.Node)):
 			default:
 				blocked = append(blocked, text+blocker(a))
@@ -352,16 +352,16 @@ func todo(r *model.Resource) (todo, blocked []string) {
 func actionText(a *model.Action) string {
 	text := a.Task
 	switch {
-	case a.Task == "monitor" && a.Interval == 0:
+	case a.Task == cib.OpMonitor && a.Interval == 0:
 		text = "probe"
-	case a.Task == "monitor":
+	case a.Task == cib.OpMonitor:
 		text = fmt.Sprintf("monitor every %s", interval(a.Interval))
-	case a.Task == "cancel":
+	case a.Task == cib.OpCancel:
 		text = fmt.Sprintf("end the %s every %s", a.Cancelled(), interval(a.Interval))
 	}
 	if a.Node != nil {
 		text += " on " + a.Node.Name
-		if a.Pseudo && a.Task == "stop" && a.Node.Unclean {
+		if a.Pseudo && a.Task == cib.OpStop && a.Node.Unclean {
 			text += ", by fencing the node"
 		}
 	}

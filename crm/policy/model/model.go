@@ -315,47 +315,17 @@ type Entry struct {
 // what is missing is not present.
 type Table []Entry
 
-// Role is a resource role; the order is meaningful.
-type Role uint8
+// Role is the role of a resource, which the policy shares with the document.
+type Role = cib.Role
 
 // Roles (docs/policy/inputs.md 1).
 const (
-	RoleUnknown Role = iota
-	RoleStopped
-	RoleStarted
-	RoleUnpromoted
-	RolePromoted
+	RoleUnknown    = cib.RoleUnknown
+	RoleStopped    = cib.RoleStopped
+	RoleStarted    = cib.RoleStarted
+	RoleUnpromoted = cib.RoleUnpromoted
+	RolePromoted   = cib.RolePromoted
 )
-
-// String returns the role as the field's tools print it.
-func (r Role) String() string {
-	return [...]string{"Unknown", "Stopped", "Started", "Unpromoted", "Promoted"}[r]
-}
-
-// ParseRole reads a role; old names and any case are accepted (docs/policy/inputs.md 2.7).
-func ParseRole(s string) Role {
-	switch lower(s) {
-	case "stopped":
-		return RoleStopped
-	case "started":
-		return RoleStarted
-	case "unpromoted", "slave":
-		return RoleUnpromoted
-	case "promoted", "master":
-		return RolePromoted
-	}
-	return RoleUnknown
-}
-
-func lower(s string) string {
-	b := []byte(s)
-	for i, c := range b {
-		if c >= 'A' && c <= 'Z' {
-			b[i] = c + 'a' - 'A'
-		}
-	}
-	return string(b)
-}
 
 // MultipleActive is the policy for a resource active on several nodes.
 type MultipleActive uint8

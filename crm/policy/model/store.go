@@ -1,5 +1,7 @@
 package model
 
+import "github.com/quorate/quorate/crm/cib"
+
 // slab is how many actions, relations or orderings are allocated at a time when there are that many already: large
 // decisions have hundreds of thousands, small ones some tens.
 func slab(already int) int { return min(max(already, 32), 512) }
@@ -38,7 +40,7 @@ func (c *Cluster) NewAction(r *Resource, key, task string, intervalMS int64, nod
 	a.Resource, a.Key, a.Task, a.Interval, a.Node = r, key, task, intervalMS, node
 	if r != nil {
 		r.Actions = extend(r.Actions, a, &c.store.lists)
-		if task != "monitor" || intervalMS != 0 || node == nil {
+		if task != cib.OpMonitor || intervalMS != 0 || node == nil {
 			r.Others = extend(r.Others, a, &c.store.lists)
 			return a
 		}

@@ -102,10 +102,10 @@ func (w *attributes) finish() (attrs, params []transition.Attr) {
 // place is where an action happens.
 func (w *attributes) place(a *model.Action) *transition.Place {
 	n := a.Node
-	if n == nil || a.Pseudo && a.Task != action.TaskFence {
+	if n == nil || a.Pseudo && a.Task != cib.OpFence {
 		return &nowhere
 	}
-	if n.IsRemoteKind() && a.Task != action.TaskFence {
+	if n.IsRemoteKind() && a.Task != cib.OpFence {
 		if host := router(a); host != nil {
 			return &transition.Place{Node: n.Name, NodeID: n.ID, Router: host.Name}
 		}
@@ -136,9 +136,9 @@ func (w *attributes) short(a *model.Action) *transition.Operation {
 	switch {
 	case a.Pseudo:
 		out.Kind = transition.PseudoEvent
-	case a.Task == action.TaskFence, a.Task == action.TaskShutdown, a.Task == clearFailures:
+	case a.Task == cib.OpFence, a.Task == cib.OpShutdown, a.Task == clearFailures:
 		out.Kind = transition.ClusterOp
-	case a.Task == action.TaskDeleteHistory:
+	case a.Task == cib.OpDeleteHistory:
 		out.Kind = transition.ClusterOp
 		out.Mode = "cib"
 	}
@@ -146,7 +146,7 @@ func (w *attributes) short(a *model.Action) *transition.Operation {
 		out.InternalKey = a.Key
 		kind, operation := a.Meta["notify_type"], a.Meta["notify_operation"]
 		switch {
-		case a.Task == action.TaskNotify && kind != "" && operation != "":
+		case a.Task == cib.OpNotify && kind != "" && operation != "":
 			out.Key = action.NotifyKey(r.HistoryID, kind, operation)
 		case a.Task == cancel:
 			out.Key = action.Key(r.HistoryID, a.Cancelled(), a.Interval)
@@ -173,7 +173,7 @@ func router(a *model.Action) *model.Node {
 		return ended
 	}
 	task := a.Task
-	if task == action.TaskNotify {
+	if task == cib.OpNotify {
 		task = a.Meta["notify_operation"]
 	}
 	switch task {
@@ -238,7 +238,7 @@ func (w *attributes) full(a *model.Action) *transition.Operation {
 	}
 	out.Attributes, out.Parameters = w.finish()
 	out.Downed = w.downed(a)
-	if r == nil && a.Task == action.TaskMaintenance {
+	if r == nil && a.Task == cib.OpMaintenance {
 		for _, m := range w.maintenance {
 			out.Maintenance = append(out.Maintenance, transition.MaintenanceNode{ID: m.ID, Maintenance: m.Maintenance})
 		}
@@ -405,7 +405,7 @@ func (w *attributes) host(a *model.Action) {
 		return
 	}
 	task := a.Task
-	if task == action.TaskNotify {
+	if task == cib.OpNotify {
 		task = a.Meta["notify_operation"]
 	}
 	l := n.Connection.Launcher
@@ -430,9 +430,9 @@ func (w *attributes) host(a *model.Action) {
 // downed lists the nodes that an action takes down.
 func (w *attributes) downed(a *model.Action) []string {
 	switch {
-	case a.Task == action.TaskShutdown && a.Node != nil:
+	case a.Task == cib.OpShutdown && a.Node != nil:
 		return []string{a.Node.ID}
-	case a.Task == action.TaskFence && a.Node != nil && a.Meta["stonith_action"] != "on":
+	case a.Task == cib.OpFence && a.Node != nil && a.Meta["stonith_action"] != "on":
 		ids := []string{a.Node.ID}
 		for _, r := range a.Node.Running {
 			if r.Connection && r.Launcher != nil && r.RemoteNode != nil {

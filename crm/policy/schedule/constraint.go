@@ -73,19 +73,19 @@ func (s *scheduler) antiColocation(col *model.Colocation) {
 }
 
 func (s *scheduler) loseBeforeGain(id string, x *model.Resource, xRole model.Role, y *model.Resource, yRole model.Role) {
-	losing := []string{action.TaskStop}
+	losing := []string{cib.OpStop}
 	switch xRole {
 	case model.RolePromoted:
-		losing = []string{action.TaskDemote}
+		losing = []string{cib.OpDemote}
 	case model.RoleUnpromoted:
-		losing = []string{action.TaskStop, action.TaskPromote}
+		losing = []string{cib.OpStop, cib.OpPromote}
 	}
-	gaining := []string{action.TaskStart}
+	gaining := []string{cib.OpStart}
 	switch yRole {
 	case model.RolePromoted:
-		gaining = []string{action.TaskPromote}
+		gaining = []string{cib.OpPromote}
 	case model.RoleUnpromoted:
-		gaining = []string{action.TaskStart, action.TaskDemote}
+		gaining = []string{cib.OpStart, cib.OpDemote}
 	}
 	for _, lose := range losing {
 		for _, gain := range gaining {
@@ -119,7 +119,7 @@ func (s *scheduler) ordering(con *cib.Constraint) {
 	}
 	firstTask := con.FirstAction
 	if firstTask == "" {
-		firstTask = action.TaskStart
+		firstTask = cib.OpStart
 	}
 	thenTask := con.ThenAction
 	if thenTask == "" {
@@ -274,7 +274,7 @@ func forward(kind orderKind, symmetric bool, firstTask string) model.Effects {
 	}
 	e := model.Seq | model.PullThen
 	switch firstTask {
-	case action.TaskStart, action.TaskPromote, action.TaskMigrateFrom:
+	case cib.OpStart, cib.OpPromote, cib.OpMigrateFrom:
 		e |= model.Gate
 	}
 	return e
@@ -291,22 +291,22 @@ func backward(kind orderKind) model.Effects {
 // inverse is the operation that undoes another; "" = none.
 func inverse(task string) string {
 	switch task {
-	case action.TaskStart:
-		return action.TaskStop
-	case action.TaskStop:
-		return action.TaskStart
-	case action.TaskPromote:
-		return action.TaskDemote
-	case action.TaskDemote:
-		return action.TaskPromote
-	case action.TaskPromoted:
-		return action.TaskDemoted
-	case action.TaskDemoted:
-		return action.TaskPromoted
-	case action.TaskRunning:
-		return action.TaskStopped
-	case action.TaskStopped:
-		return action.TaskRunning
+	case cib.OpStart:
+		return cib.OpStop
+	case cib.OpStop:
+		return cib.OpStart
+	case cib.OpPromote:
+		return cib.OpDemote
+	case cib.OpDemote:
+		return cib.OpPromote
+	case cib.OpPromoted:
+		return cib.OpDemoted
+	case cib.OpDemoted:
+		return cib.OpPromoted
+	case cib.OpRunning:
+		return cib.OpStopped
+	case cib.OpStopped:
+		return cib.OpRunning
 	}
 	return ""
 }
@@ -315,7 +315,7 @@ func inverse(task string) string {
 func (s *scheduler) orderSet(con *cib.Constraint, set *cib.ResourceSet) (orderSet, bool) {
 	out := orderSet{id: set.ID, action: set.Action, sequential: set.Sequential, requireAll: true, set: set}
 	if out.action == "" {
-		out.action = action.TaskStart
+		out.action = cib.OpStart
 	}
 	if set.RequireAll != "" {
 		if v, ok := values.Bool(set.RequireAll); ok {
@@ -400,7 +400,7 @@ func (s *scheduler) betweenSets(con *cib.Constraint, a, b *orderSet, kind orderK
 	if invert {
 		e = backward(kind)
 	}
-	if !a.requireAll && aTask != action.TaskStop && aTask != action.TaskDemote {
+	if !a.requireAll && aTask != cib.OpStop && aTask != cib.OpDemote {
 		gate := s.atLeast("one-or-more:"+a.id, 1)
 		for _, r := range a.resources {
 			s.add(model.Ordering{ID: con.ID, First: r, FirstTask: aTask, ThenAction: gate, Effects: model.Count | model.ShowThen})

@@ -35,7 +35,7 @@ func (s *scheduler) fencing() {
 		switch {
 		case n.IsDC:
 			leaderDown = down
-		case down.Task == action.TaskShutdown:
+		case down.Task == cib.OpShutdown:
 			shutdowns = append(shutdowns, down)
 		case !c.Options.ConcurrentFencing:
 			if lastFence != nil {
@@ -49,7 +49,7 @@ func (s *scheduler) fencing() {
 	if leaderDown == nil {
 		return
 	}
-	if leaderDown.Task == action.TaskShutdown {
+	if leaderDown.Task == cib.OpShutdown {
 		for _, a := range shutdowns {
 			action.Relate(c, a, leaderDown, model.Seq)
 		}
@@ -199,10 +199,10 @@ func inBundle(r *model.Resource) bool {
 // shutdown schedules the shutdown of n, after everything on it has stopped (docs/policy/actions.md 13.5).
 func (s *scheduler) shutdown(n *model.Node) *model.Action {
 	c := s.c
-	key := action.TaskShutdown + "-" + n.Name
+	key := cib.OpShutdown + "-" + n.Name
 	a := c.ClusterAction(key)
 	if a == nil {
-		a = c.NewAction(nil, key, action.TaskShutdown, 0, n)
+		a = c.NewAction(nil, key, cib.OpShutdown, 0, n)
 		a.Runnable = true
 		action.SetMeta(a, "op_no_wait", "true")
 	}

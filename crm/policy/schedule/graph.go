@@ -195,7 +195,7 @@ func (g *grapher) maintenance() {
 	if len(changed) == 0 {
 		return
 	}
-	a := action.PseudoKey(c, nil, action.TaskMaintenance, action.TaskMaintenance, true, true)
+	a := action.PseudoKey(c, nil, cib.OpMaintenance, cib.OpMaintenance, true, true)
 	a.Forced = true
 	g.attrs.maintenance = changed
 }
@@ -208,7 +208,7 @@ func wanted(a *model.Action) bool {
 	if r := a.Resource; r != nil && !r.Managed && a.Task != monitor && a.Interval == 0 {
 		return false
 	}
-	if a.Pseudo || a.Task == action.TaskFence || a.Task == action.TaskShutdown {
+	if a.Pseudo || a.Task == cib.OpFence || a.Task == cib.OpShutdown {
 		return true
 	}
 	n := a.Node

@@ -219,6 +219,6 @@ func (s *scheduler) cleanUp(r *model.Resource, n *model.Node) {
 		return
 	}
 	action.Delete(s.c, r, n, false)
-	s.order(r, stop, r, action.TaskDelete, model.Seq)
-	s.order(r, action.TaskDelete, r, start, model.Seq)
+	s.order(r, stop, r, cib.OpDelete, model.Seq)
+	s.order(r, cib.OpDelete, r, start, model.Seq)
 }

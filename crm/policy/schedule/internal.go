@@ -8,20 +8,20 @@ import (
 )
 
 const (
-	start         = action.TaskStart
-	stop          = action.TaskStop
-	promote       = action.TaskPromote
-	demote        = action.TaskDemote
-	running       = action.TaskRunning
-	stopped       = action.TaskStopped
-	promoted      = action.TaskPromoted
-	demoted       = action.TaskDemoted
-	monitor       = action.TaskMonitor
-	migrateTo     = action.TaskMigrateTo
-	migrateFrom   = action.TaskMigrateFrom
-	reload        = action.TaskReload
-	cancel        = action.TaskCancel
-	clearFailures = action.TaskClearFailures
+	start         = cib.OpStart
+	stop          = cib.OpStop
+	promote       = cib.OpPromote
+	demote        = cib.OpDemote
+	running       = cib.OpRunning
+	stopped       = cib.OpStopped
+	promoted      = cib.OpPromoted
+	demoted       = cib.OpDemoted
+	monitor       = cib.OpMonitor
+	migrateTo     = cib.OpMigrateTo
+	migrateFrom   = cib.OpMigrateFrom
+	reload        = cib.OpReloadAgent
+	cancel        = cib.OpCancel
+	clearFailures = cib.OpClearFailures
 )
 
 // internal writes down what the structure of r implies (docs/policy/orderings.md 4.1 to 4.5, 4.8 and 4.9).
@@ -48,7 +48,7 @@ func (s *scheduler) internalPrimitive(r *model.Resource) {
 		s.order(r, start, r, promote, model.Gate)
 	}
 	// A probe on the same node finds out anew what the history would have said.
-	s.order(r, action.TaskDeleteHistory, r, monitor, model.IfSameNode|model.CancelFirst)
+	s.order(r, cib.OpDeleteHistory, r, monitor, model.IfSameNode|model.CancelFirst)
 
 	if !r.FenceDevice && r.Unfencing && s.c.UnfencingInUse {
 		for _, n := range s.c.Nodes {
@@ -87,7 +87,7 @@ func (s *scheduler) loads(r *model.Resource) {
 }
 
 func (s *scheduler) loadStopped(n *model.Node) *model.Action {
-	key := action.TaskLoadStopped + "_" + n.Name
+	key := cib.OpLoadStopped + "_" + n.Name
 	a := s.c.ClusterAction(key)
 	if a == nil {
 		a = action.PseudoKey(s.c, nil, key, key, false, true)

@@ -32,8 +32,8 @@ func (s *scheduler) notifications(r *model.Resource, task string, do, done *mode
 	}
 	c := s.c
 	n := &notification{task: task}
-	n.pre = s.notifyPseudo(r, action.TaskNotify, kindPre, kindPre, task, task, do)
-	n.preDone = s.notifyPseudo(r, action.TaskNotified, kindPre, kindConfirmedPre, task, task, do)
+	n.pre = s.notifyPseudo(r, cib.OpNotify, kindPre, kindPre, task, task, do)
+	n.preDone = s.notifyPseudo(r, cib.OpNotified, kindPre, kindConfirmedPre, task, task, do)
 	n.pre.Runnable, n.preDone.Runnable = true, true
 	s.afterwards(r, n, done)
 	action.Relate(c, n.pre, n.preDone, model.Seq)
@@ -44,8 +44,8 @@ func (s *scheduler) notifications(r *model.Resource, task string, do, done *mode
 
 // afterwards creates the two pseudo-actions after done.
 func (s *scheduler) afterwards(r *model.Resource, n *notification, done *model.Action) {
-	n.post = s.notifyPseudo(r, action.TaskNotify, kindPost, kindPost, n.task, done.Task, done)
-	n.postDone = s.notifyPseudo(r, action.TaskNotified, kindPost, kindConfirmedPost, n.task, done.Task, done)
+	n.post = s.notifyPseudo(r, cib.OpNotify, kindPost, kindPost, n.task, done.Task, done)
+	n.postDone = s.notifyPseudo(r, cib.OpNotified, kindPost, kindConfirmedPost, n.task, done.Task, done)
 	n.post.Priority, n.postDone.Priority = lastPriority, lastPriority
 	action.Relate(s.c, done, n.post, model.PullThen)
 	action.Relate(s.c, n.post, n.postDone, model.PullThen)
@@ -315,7 +315,7 @@ func (s *scheduler) notify(r *model.Resource, at *model.Node, ask, done *model.A
 		return nil
 	}
 	kind, operation := ask.Meta["notify_type"], ask.Meta["notify_operation"]
-	a := action.New(s.c, r, action.NotifyKey(r.ID, kind, operation), action.TaskNotify, at, ask.Optional)
+	a := action.New(s.c, r, action.NotifyKey(r.ID, kind, operation), cib.OpNotify, at, ask.Optional)
 	for _, name := range [...]string{"notify_type", "notify_operation", "notify_key_type", "notify_key_operation"} {
 		if _, set := a.Meta[name]; !set {
 			action.SetMeta(a, name, ask.Meta[name])

@@ -43,7 +43,7 @@ func (s *scheduler) orderProbes() {
 func aroundUnfencing(p, down *model.Action) bool {
 	for _, before := range p.Before {
 		u := before.First
-		if u.Task != action.TaskFence || u.Node != down.Node {
+		if u.Task != cib.OpFence || u.Node != down.Node {
 			continue
 		}
 		for _, after := range down.After {
@@ -180,7 +180,7 @@ func (s *scheduler) beforeStopped(o *model.Ordering) {
 		return
 	}
 	for _, x := range thens {
-		if x.Task == action.TaskFence || x.Task == action.TaskShutdown {
+		if x.Task == cib.OpFence || x.Task == cib.OpShutdown {
 			r.Spread() // what comes before these depends on the node
 		}
 	}
@@ -191,8 +191,8 @@ func (s *scheduler) beforeStopped(o *model.Ordering) {
 		for _, x := range thens {
 			switch {
 			case x.Resource != nil && x.Resource == r.Launcher && x.Task == stop:
-			case x.Task == action.TaskFence && x.Meta["stonith_action"] == "on" && x.Node == p.Node:
-			case x.Task == action.TaskShutdown && x.Node != p.Node:
+			case x.Task == cib.OpFence && x.Meta["stonith_action"] == "on" && x.Node == p.Node:
+			case x.Task == cib.OpShutdown && x.Node != p.Node:
 			default:
 				action.Relate(s.c, p, x, e)
 			}

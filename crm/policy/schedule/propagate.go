@@ -230,7 +230,7 @@ func (s *scheduler) completion(f, t *model.Action) *model.Action {
 		done = demoted
 	case running, stopped, promoted, demoted:
 		done = f.Task
-	case action.TaskNotify:
+	case cib.OpNotify:
 		kind, operation := f.Meta["notify_key_type"], f.Meta["notify_key_operation"]
 		if a := action.Find(r, action.NotifyKey(r.ID, "confirmed-"+kind, operation), nil); a != nil {
 			return a
@@ -302,7 +302,7 @@ func basicTask(a *model.Action) string {
 		return promote
 	case demoted:
 		return demote
-	case action.TaskNotify, action.TaskNotified:
+	case cib.OpNotify, cib.OpNotified:
 		return a.Meta["notify_operation"]
 	}
 	return a.Task
@@ -315,7 +315,7 @@ func instanceTask(a *model.Action, i *model.Resource) string {
 		return basicTask(a)
 	}
 	switch a.Task {
-	case action.TaskNotify, action.TaskNotified:
+	case cib.OpNotify, cib.OpNotified:
 		return a.Meta["notify_key_operation"]
 	}
 	return a.Task
@@ -329,7 +329,7 @@ func bundleParts(b *model.Resource, a *model.Action) []*model.Resource {
 			return b.Bundle.Inner.Children
 		}
 	default:
-		if (a.Task == action.TaskNotify || a.Task == action.TaskNotified) && b.Bundle.Inner != nil {
+		if (a.Task == cib.OpNotify || a.Task == cib.OpNotified) && b.Bundle.Inner != nil {
 			return b.Bundle.Inner.Children
 		}
 	}

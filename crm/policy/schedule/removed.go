@@ -68,7 +68,7 @@ func (s *scheduler) activePrimitives() map[string][]*model.Resource {
 	found := map[string][]*model.Resource{}
 	for _, r := range s.c.All {
 		if r.Kind == cib.Primitive && len(r.Active) > 0 {
-			name, _, _ := strings.Cut(r.ID, ":")
+			name := cib.WithoutInstance(r.ID)
 			found[name] = append(found[name], r)
 		}
 	}

@@ -17,6 +17,7 @@
 package schedule
 
 import (
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/action"
 	"github.com/quorate/quorate/crm/policy/model"
 )
@@ -123,22 +124,22 @@ func (s *scheduler) besideMigration(o *model.Ordering) {
 		action.Order(s.c, &model.Ordering{First: a, FirstTask: firstTask, Then: b, ThenTask: thenTask, Effects: e})
 	}
 	switch {
-	case first == action.TaskStart && then == action.TaskStart:
+	case first == cib.OpStart && then == cib.OpStart:
 		if mayMigrate(a) {
-			add(action.TaskMigrateFrom, action.TaskMigrateTo, model.Seq)
+			add(cib.OpMigrateFrom, cib.OpMigrateTo, model.Seq)
 		}
-		add(action.TaskStart, action.TaskMigrateTo, effects)
-	case first == action.TaskStop && then == action.TaskStop:
-		add(action.TaskStop, action.TaskMigrateTo, effects)
+		add(cib.OpStart, cib.OpMigrateTo, effects)
+	case first == cib.OpStop && then == cib.OpStop:
+		add(cib.OpStop, cib.OpMigrateTo, effects)
 		if b.PartialTarget != nil {
-			add(action.TaskStop, action.TaskMigrateFrom, effects)
+			add(cib.OpStop, cib.OpMigrateFrom, effects)
 		}
-	case first == action.TaskPromote && then == action.TaskStart:
-		add(action.TaskPromote, action.TaskMigrateTo, model.Seq)
-	case first == action.TaskDemote && then == action.TaskStop:
-		add(action.TaskDemote, action.TaskMigrateTo, model.Seq)
+	case first == cib.OpPromote && then == cib.OpStart:
+		add(cib.OpPromote, cib.OpMigrateTo, model.Seq)
+	case first == cib.OpDemote && then == cib.OpStop:
+		add(cib.OpDemote, cib.OpMigrateTo, model.Seq)
 		if b.PartialTarget != nil {
-			add(action.TaskDemote, action.TaskMigrateFrom, model.Seq)
+			add(cib.OpDemote, cib.OpMigrateFrom, model.Seq)
 		}
 	}
 }

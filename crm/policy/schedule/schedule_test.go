@@ -240,7 +240,7 @@ func (b *builder) primitive(id string, parent *model.Resource, o map[string]stri
 			for _, text := range strings.Split(v, ",") {
 				text, role, _ := strings.Cut(text, ":")
 				ms, _ := strconv.ParseInt(text, 10, 64)
-				r.Ops = append(r.Ops, &model.Op{Name: "monitor", IntervalMS: ms * 1000, Enabled: true, Role: model.ParseRole(role)})
+				r.Ops = append(r.Ops, &model.Op{Name: "monitor", IntervalMS: ms * 1000, Enabled: true, Role: cib.RoleOf(role)})
 			}
 		case "failed":
 			r.Failed, r.MustStop = true, true
@@ -253,7 +253,7 @@ func (b *builder) primitive(id string, parent *model.Resource, o map[string]stri
 		case "blocked":
 			r.Managed, r.Blocked = false, true
 		case "next":
-			r.Next = model.ParseRole(v)
+			r.Next = cib.RoleOf(v)
 		case "fencing":
 			r.Requires = model.RequiresFencing
 		case "nothing":

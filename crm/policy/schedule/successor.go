@@ -3,7 +3,6 @@ package schedule
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/policy/action"
@@ -106,7 +105,7 @@ func (s *scheduler) leavings() map[agentName][]leaving {
 // predecessors are the stops of what ran with the parameters of r. Where several resources did, the parameters do not say which service
 // is meant, and there are none.
 func (s *scheduler) predecessors(r *model.Resource, candidates []leaving) (stops []*model.Action) {
-	name := func(a *model.Action) string { id, _, _ := strings.Cut(a.Resource.ID, ":"); return id }
+	name := func(a *model.Action) string { id := cib.WithoutInstance(a.Resource.ID); return id }
 	digests := map[*model.Node]string{}
 	for _, old := range candidates {
 		n := old.stop.Node

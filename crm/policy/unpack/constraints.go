@@ -154,7 +154,7 @@ func (u *unpacker) locationRole(con *cib.Constraint, text string) (role model.Ro
 	if text == "" {
 		return model.RoleUnknown, true
 	}
-	switch role = model.ParseRole(text); role {
+	switch role = cib.RoleOf(text); role {
 	case model.RoleStarted, model.RoleUnpromoted:
 		return model.RoleUnknown, true
 	case model.RoleUnknown:
@@ -283,7 +283,7 @@ func (u *unpacker) colocationRole(con *cib.Constraint, text string) model.Role {
 	if text == "" {
 		return model.RoleUnknown
 	}
-	role := model.ParseRole(text)
+	role := cib.RoleOf(text)
 	if role == model.RoleUnknown {
 		u.errorf("colocation constraint %q: role %q is unknown; any role counts", con.ID, text)
 	}
@@ -446,7 +446,7 @@ func (u *unpacker) ticket(con *cib.Constraint) {
 		c.Tickets[con.Ticket] = t
 	}
 	one := func(r *model.Resource, roleText string) {
-		tc := &model.TicketConstraint{ID: con.ID, Resource: r, Ticket: t, Role: model.ParseRole(roleText)}
+		tc := &model.TicketConstraint{ID: con.ID, Resource: r, Ticket: t, Role: cib.RoleOf(roleText)}
 		tc.Policy = u.lossPolicy(con, tc.Role)
 		r.Tickets = append(r.Tickets, tc)
 		if !t.Granted || t.Standby {

@@ -399,7 +399,7 @@ func (x *entries) finish() {
 		u.c.SetHistoryID(r, r.ID)
 	} else {
 		for _, a := range r.Actions {
-			if a.Task == action.TaskStop && a.Node == n {
+			if a.Task == cib.OpStop && a.Node == n {
 				a.Optional = true
 			}
 		}

@@ -44,7 +44,7 @@ func (x *entries) newerAction(n *model.Node, ref *cib.HistoryOp) bool {
 	for i := range ops {
 		e := &ops[i]
 		switch e.Operation {
-		case "start", "stop", "migrate_to", "migrate_from":
+		case cib.OpStart, cib.OpStop, cib.OpMigrateTo, cib.OpMigrateFrom:
 			if e != ref && newer(e, ref) {
 				return true
 			}
@@ -63,7 +63,7 @@ func (x *entries) newerState(n *model.Node, ref *cib.HistoryOp) bool {
 	var only *cib.HistoryOp
 	for i := range ops {
 		e := &ops[i]
-		if e.Operation == "monitor" && e.RC == rcNotRunning && e.Status == statusDone {
+		if e.Operation == cib.OpMonitor && e.RC == rcNotRunning && e.Status == statusDone {
 			if only != nil {
 				return false
 			}
@@ -107,7 +107,7 @@ func (x *entries) migrated(e *cib.HistoryOp) {
 	}
 	var from *cib.HistoryOp
 	if t != nil {
-		from = x.find(t, "migrate_from", e.MigrateSource, e.MigrateTarget)
+		from = x.find(t, cib.OpMigrateFrom, e.MigrateSource, e.MigrateTarget)
 	}
 	left := x.newerAction(s, e)
 	if from != nil && left {
@@ -162,7 +162,7 @@ func (x *entries) migrateToFailed(e *cib.HistoryOp) {
 	r.Role = model.RoleStarted
 	if t != nil && !x.unknownOn(t) {
 		ref := e
-		if from := x.find(t, "migrate_from", e.MigrateSource, e.MigrateTarget); from != nil {
+		if from := x.find(t, cib.OpMigrateFrom, e.MigrateSource, e.MigrateTarget); from != nil {
 			ref = from
 		}
 		if !x.newerState(t, ref) {
@@ -189,7 +189,7 @@ func (x *entries) migrateFromFailed(e *cib.HistoryOp) {
 		return
 	}
 	ref := e
-	if to := x.find(s, "migrate_to", e.MigrateSource, e.MigrateTarget); to != nil {
+	if to := x.find(s, cib.OpMigrateTo, e.MigrateSource, e.MigrateTarget); to != nil {
 		ref = to
 	}
 	if !x.newerState(s, ref) && takesPart(s) {

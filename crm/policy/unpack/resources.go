@@ -141,7 +141,7 @@ func (u *unpacker) operations(cfg *cib.Resource) []*model.Op {
 			}
 		}
 		if v, set := values.OpAttr(&list[i], "role"); set {
-			op.Role = model.ParseRole(v)
+			op.Role = cib.RoleOf(v)
 		}
 		ops[i] = op
 	}
@@ -279,7 +279,7 @@ func (u *unpacker) applyTargetRole(r *model.Resource) {
 		if t := r.Top(false); t.Clone != nil {
 			promotable = t.Clone.Promotable
 		}
-		switch parsed := model.ParseRole(v); {
+		switch parsed := cib.RoleOf(v); {
 		case parsed == model.RoleStopped:
 			role = model.RoleStopped
 		case parsed == model.RoleUnpromoted && promotable:

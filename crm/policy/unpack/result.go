@@ -62,9 +62,9 @@ type entries struct {
 // a probe found counts until another monitor has looked.
 func (x *entries) grade(e *cib.HistoryOp) {
 	switch {
-	case e.Operation == "monitor" && e.Status == statusDone && (e.RC == rcDegraded || e.RC == rcDegradedPromoted):
+	case e.Operation == cib.OpMonitor && e.Status == statusDone && (e.RC == rcDegraded || e.RC == rcDegradedPromoted):
 		x.degraded = e
-	case e.Operation != "monitor", x.degraded != nil && isProbe(x.degraded):
+	case e.Operation != cib.OpMonitor, x.degraded != nil && isProbe(x.degraded):
 		x.degraded = nil
 	}
 }
@@ -159,7 +159,7 @@ func keyOf(e *cib.HistoryOp) string {
 
 func newer(a, b *cib.HistoryOp) bool { return compareEntries(a, b) > 0 }
 
-func isProbe(e *cib.HistoryOp) bool { return e.Operation == "monitor" && e.Interval == 0 }
+func isProbe(e *cib.HistoryOp) bool { return e.Operation == cib.OpMonitor && e.Interval == 0 }
 
 // known reports whether an entry says anything (docs/policy/state.md 8.1).
 func known(e *cib.HistoryOp) bool {
@@ -168,7 +168,7 @@ func known(e *cib.HistoryOp) bool {
 		return false
 	}
 	switch e.Operation {
-	case "monitor", "start", "stop", "promote", "demote", "migrate_to", "migrate_from", "asyncmon":
+	case cib.OpMonitor, cib.OpStart, cib.OpStop, cib.OpPromote, cib.OpDemote, cib.OpMigrateTo, cib.OpMigrateFrom, "asyncmon":
 		return true
 	}
 	return false
@@ -337,7 +337,7 @@ func (x *entries) expire(e *cib.HistoryOp) bool {
 			reason = "reconnect interval is set"
 		}
 	}
-	if !expired && reason == "" && lastFailure && (e.Operation == "start" || e.Operation == "monitor") &&
+	if !expired && reason == "" && lastFailure && (e.Operation == cib.OpStart || e.Operation == cib.OpMonitor) &&
 		!action.UsesHostAddress(c, r) {
 		if v, _ := action.Compare(c, r, n, e); v == action.Changed || v == action.Restart {
 			reason = "resource parameters have changed"
@@ -359,7 +359,7 @@ func (x *entries) expire(e *cib.HistoryOp) bool {
 // remote node was not fenced yet.
 func (x *entries) mustReconnect(e *cib.HistoryOp) bool {
 	r := x.r
-	return r.ReconnectMS > 0 && e.Operation == "monitor" && e.Interval > 0 && x.u.c.Options.FencingEnabled &&
+	return r.ReconnectMS > 0 && e.Operation == cib.OpMonitor && e.Interval > 0 && x.u.c.Options.FencingEnabled &&
 		r.RemoteNode != nil && !r.RemoteNode.NodeFenced
 }
 
@@ -392,7 +392,7 @@ func (x *entries) remap(o *outcome) {
 		return
 	}
 	wasDone := o.status == statusDone
-	if degraded && o.Operation != "monitor" {
+	if degraded && o.Operation != cib.OpMonitor {
 		// Only a monitor may say that it found a service that is not well; anything else has failed.
 		o.status = statusError
 		if o.rc == rcPromoted && !o.expired {
@@ -453,7 +453,7 @@ func (x *entries) remap(o *outcome) {
 // stopped where fencing cannot help (docs/policy/state.md 8.7).
 func (x *entries) hard(o *outcome) {
 	o.status = statusHard
-	if !o.expired && o.Operation == "stop" && !action.CanFence(x.u.c, x.n) {
+	if !o.expired && o.Operation == cib.OpStop && !action.CanFence(x.u.c, x.n) {
 		x.r.Managed, x.r.Blocked = false, true
 	}
 }
@@ -475,7 +475,7 @@ func (x *entries) onFail(e *cib.HistoryOp) values.Policy {
 func (x *entries) failed(o *outcome) {
 	u, r, n := x.u, x.r, x.n
 	policy := x.onFail(o.HistoryOp)
-	if policy == values.PolicyIgnore || (policy == values.PolicyRestartContainer && o.Operation == "stop") {
+	if policy == values.PolicyIgnore || (policy == values.PolicyRestartContainer && o.Operation == cib.OpStop) {
 		x.success(o, o.expected)
 		r.FailureIgnored = true
 		u.failedOp(n, r, o.HistoryOp)
@@ -512,20 +512,20 @@ func (x *entries) success(o *outcome, rc int) {
 		clears = true
 	default:
 		switch o.Operation {
-		case "monitor":
+		case cib.OpMonitor:
 			clears = x.lastFailure != nil && operationKey(x.lastFailure) == operationKey(o.HistoryOp)
 			if r.Role < model.RoleStarted {
 				x.setActive()
 			}
-		case "start", "migrate_from":
+		case cib.OpStart, cib.OpMigrateFrom:
 			r.Role, clears = model.RoleStarted, true
-		case "stop":
+		case cib.OpStop:
 			r.Role, clears = model.RoleStopped, true
-		case "promote":
+		case cib.OpPromote:
 			r.Role, clears = model.RolePromoted, true
-		case "demote":
+		case cib.OpDemote:
 			r.Role, clears = model.RoleUnpromoted, x.policy == values.PolicyDemote
-		case "migrate_to":
+		case cib.OpMigrateTo:
 			x.migrated(o.HistoryOp)
 		default:
 			if r.Role < model.RoleStarted {
@@ -563,15 +563,15 @@ func (x *entries) failure(o *outcome, policy values.Policy) {
 	}
 	x.policy = max(x.policy, policy)
 	switch o.Operation {
-	case "stop":
+	case cib.OpStop:
 		u.score(r, n, model.MinInfinity, x.origin(o.HistoryOp))
-	case "migrate_to":
+	case cib.OpMigrateTo:
 		x.migrateToFailed(o.HistoryOp)
-	case "migrate_from":
+	case cib.OpMigrateFrom:
 		x.migrateFromFailed(o.HistoryOp)
-	case "promote":
+	case cib.OpPromote:
 		r.Role = model.RolePromoted
-	case "demote":
+	case cib.OpDemote:
 		switch {
 		case policy == values.PolicyBlock:
 			r.Role, r.Next = model.RolePromoted, model.RoleStopped
@@ -627,12 +627,12 @@ func (x *entries) pending(e *cib.HistoryOp) {
 		return // it has a result by now
 	}
 	switch e.Operation {
-	case "start":
+	case cib.OpStart:
 		r.StartPending = true
 		x.setActive()
-	case "promote":
+	case cib.OpPromote:
 		r.Role = model.RolePromoted
-	case "migrate_to":
+	case cib.OpMigrateTo:
 		if n.Unclean {
 			if t := u.c.NodeByName(e.MigrateTarget); t != nil {
 				action.Stop(u.c, r, t, false)

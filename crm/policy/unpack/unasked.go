@@ -74,7 +74,7 @@ func (u *unpacker) holdBack(r *model.Resource, why model.Origin) (down bool) {
 func ranOn(r *model.Resource, n *model.Node) bool {
 	h := n.State.Resource(cmp.Or(r.HistoryID, r.ID))
 	return h != nil && slices.ContainsFunc(h.Operations, func(e cib.HistoryOp) bool {
-		return e.Operation == "start" || e.Operation == "stop" || e.Operation == "migrate_from"
+		return e.Operation == cib.OpStart || e.Operation == cib.OpStop || e.Operation == cib.OpMigrateFrom
 	})
 }
 

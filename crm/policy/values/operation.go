@@ -18,7 +18,7 @@ func FindOp(r *model.Resource, task string, intervalMS int64, enabledOnly bool) 
 	if op := findOp(r, task, intervalMS, enabledOnly); op != nil {
 		return op
 	}
-	if task == "migrate_to" || task == "migrate_from" {
+	if task == cib.OpMigrateTo || task == cib.OpMigrateFrom {
 		return findOp(r, "migrate", 0, enabledOnly)
 	}
 	return nil
@@ -54,7 +54,7 @@ func OpAttr(op *cib.Operation, name string) (string, bool) {
 // none. The caller owns the result.
 func OpMeta(c *model.Cluster, r *model.Resource, task string, intervalMS int64, op *model.Op) map[string]string {
 	m := make(map[string]string, 6)
-	probe := task == "monitor" && intervalMS == 0
+	probe := task == cib.OpMonitor && intervalMS == 0
 	t := options.Table{Values: m}
 	configured := op != nil && op.Config != nil
 	if len(c.Doc.Config.OpDefaults) > 0 || configured && len(op.Config.Meta) > 0 {
@@ -82,7 +82,7 @@ func OpMeta(c *model.Cluster, r *model.Resource, task string, intervalMS int64, 
 	} else {
 		delete(m, "interval")
 	}
-	if r != nil && r.FenceDevice && (probe || task == "start") {
+	if r != nil && r.FenceDevice && (probe || task == cib.OpStart) {
 		if t, ok := Params(c, r, nil)["pcmk_monitor_timeout"]; ok {
 			m["timeout"] = t
 		}
@@ -102,11 +102,11 @@ const maxSharedMonitors = 32
 func SharedOpMeta(c *model.Cluster, r *model.Resource, task string, intervalMS int64, op *model.Op) model.OpMeta {
 	meta := model.OpMeta{Task: task, Interval: intervalMS, Op: op}
 	ruled := len(c.Doc.Config.OpDefaults) > 0
-	if op == nil && !ruled && intervalMS == 0 && (task == "start" || task == "stop") && !r.FenceDevice {
+	if op == nil && !ruled && intervalMS == 0 && (task == cib.OpStart || task == cib.OpStop) && !r.FenceDevice {
 		meta.Meta, meta.Shared = plainMeta, plainMetaNumber
 		return meta
 	}
-	if task != "monitor" || r.FenceDevice || ruled || op != nil && (op.Config == nil || len(op.Config.Meta) > 0) {
+	if task != cib.OpMonitor || r.FenceDevice || ruled || op != nil && (op.Config == nil || len(op.Config.Meta) > 0) {
 		meta.Meta = OpMeta(c, r, task, intervalMS, op)
 		return meta
 	}
@@ -151,7 +151,7 @@ func sameText(a, b *model.Op) bool {
 func smallestMonitorTimeout(r *model.Resource) (string, bool) {
 	var best *model.Op
 	for _, op := range r.Ops {
-		if op.Enabled && op.Name == "monitor" && op.IntervalMS > 0 && (best == nil || op.IntervalMS < best.IntervalMS) {
+		if op.Enabled && op.Name == cib.OpMonitor && op.IntervalMS > 0 && (best == nil || op.IntervalMS < best.IntervalMS) {
 			best = op
 		}
 	}
@@ -218,15 +218,15 @@ func (p Policy) String() string {
 func normaliseOnFail(r *model.Resource, task string, intervalMS int64, m map[string]string) {
 	value, set := m["on-fail"]
 	switch task {
-	case "stop":
+	case cib.OpStop:
 		if set && (equalFold(value, "standby") || equalFold(value, "demote") || equalFold(value, "stop")) {
 			delete(m, "on-fail")
 			return
 		}
-	case "demote":
+	case cib.OpDemote:
 		if !set && r != nil {
 			for _, op := range r.Ops {
-				if op.Name != "monitor" || op.IntervalMS <= 0 || op.Role != model.RolePromoted || !op.Enabled || op.Config == nil {
+				if op.Name != cib.OpMonitor || op.IntervalMS <= 0 || op.Role != model.RolePromoted || !op.Enabled || op.Config == nil {
 					continue
 				}
 				if v, ok := OpAttr(op.Config, "on-fail"); ok && !equalFold(v, "demote") {
@@ -235,13 +235,13 @@ func normaliseOnFail(r *model.Resource, task string, intervalMS int64, m map[str
 			}
 			return
 		}
-	case "lrm_delete":
+	case cib.OpDeleteHistory:
 		m["on-fail"] = "ignore"
 		return
 	}
 	if set && equalFold(value, "demote") {
-		promoted := model.ParseRole(m["role"]) == model.RolePromoted
-		if task != "promote" && !(task == "monitor" && intervalMS > 0 && promoted) {
+		promoted := cib.RoleOf(m["role"]) == model.RolePromoted
+		if task != cib.OpPromote && !(task == cib.OpMonitor && intervalMS > 0 && promoted) {
 			delete(m, "on-fail")
 		}
 	}
@@ -290,7 +290,7 @@ func explicit(r *model.Resource, task string, intervalMS int64, p Policy) Policy
 // resetsRemote reports whether a failure of this operation means that the remote node behind it has to be
 // reset.
 func resetsRemote(r *model.Resource, task string, intervalMS int64) bool {
-	return r.Connection && r.Launcher == nil && task != "start" && !(task == "monitor" && intervalMS == 0)
+	return r.Connection && r.Launcher == nil && task != cib.OpStart && !(task == cib.OpMonitor && intervalMS == 0)
 }
 
 func defaultOnFail(c *model.Cluster, r *model.Resource, task string, intervalMS int64) Policy {
@@ -302,9 +302,9 @@ func defaultOnFail(c *model.Cluster, r *model.Resource, task string, intervalMS 
 			return PolicyResetRemote
 		}
 		return PolicyStop
-	case task == "stop" && c.Options.FencingEnabled:
+	case task == cib.OpStop && c.Options.FencingEnabled:
 		return PolicyFence
-	case task == "stop":
+	case task == cib.OpStop:
 		return PolicyBlock
 	}
 	return PolicyRestart
@@ -316,7 +316,7 @@ func RoleAfterFailure(r *model.Resource, task string, p Policy) model.Role {
 	switch {
 	case p == PolicyStop, p == PolicyResetRemote && r.ReconnectMS > 0:
 		return model.RoleStopped
-	case task == "promote":
+	case task == cib.OpPromote:
 		return model.RoleUnpromoted
 	}
 	return model.RoleStarted

@@ -69,7 +69,7 @@ func op(name, interval string, attrs ...string) *model.Op {
 	}
 	o := &model.Op{Config: cfg, Name: name, IntervalMS: IntervalMS(interval), Enabled: true}
 	if v, ok := OpAttr(cfg, "role"); ok {
-		o.Role = model.ParseRole(v)
+		o.Role = cib.RoleOf(v)
 	}
 	if v, ok := OpAttr(cfg, "enabled"); ok {
 		o.Enabled = cib.IsTrue(v)

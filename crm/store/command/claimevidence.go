@@ -45,9 +45,9 @@ func claimTarget(p *Pending) string {
 		return ""
 	}
 	switch p.Task {
-	case "start", "promote", "migrate_from":
+	case cib.OpStart, cib.OpPromote, cib.OpMigrateFrom:
 		return p.Node
-	case "migrate_to":
+	case cib.OpMigrateTo:
 		return p.Attributes["CRM_meta_migrate_target"]
 	}
 	return ""
@@ -62,9 +62,9 @@ func (n *State) claimDispatched(p *Pending, out *Outcome) {
 	c := n.claimFor(p, node)
 	c.State, c.Source = ClaimStarting, ""
 	switch p.Task {
-	case "promote":
+	case cib.OpPromote:
 		c.Promoted = true
-	case "migrate_to":
+	case cib.OpMigrateTo:
 		c.Source = p.Node
 	}
 	n.setClaim(c, out)
@@ -82,26 +82,26 @@ func (n *State) claimResult(p *Pending, r *Result, out *Outcome) {
 	if r.Status == StatusCancelled {
 		return
 	}
-	if p.IntervalMS == 0 && (p.Task == "monitor" || p.Task == "stop") {
+	if p.IntervalMS == 0 && (p.Task == cib.OpMonitor || p.Task == cib.OpStop) {
 		n.claimInterruptedMigration(p, out)
 	}
 	succeeded := r.Status == StatusDone && r.RC == rcOK
 	ignored := p.Attributes["CRM_meta_on_fail"] == "ignore" // the administrator has accepted the risk
 	old := n.Claim(p.Resource, p.Node)
 	switch {
-	case p.Task == "monitor":
+	case p.Task == cib.OpMonitor:
 		n.claimMonitored(p, r, out)
 	case !old.Holds() || !n.proves(r, old):
-	case p.Task == "stop" && (succeeded || ignored):
+	case p.Task == cib.OpStop && (succeeded || ignored):
 		if old.State != ClaimUnprobed { // a node that cannot probe answers a stop without its agent
 			n.dropClaim(p.Resource, p.Node, out)
 		}
-	case p.Task == "stop" && old.State != ClaimUnprobed:
+	case p.Task == cib.OpStop && old.State != ClaimUnprobed:
 		// The failure is in the history now. After a cleanup a probe decides, or else nothing could ever clear the claim.
 		c := *old
 		c.State = ClaimActive
 		n.setClaim(c, out)
-	case p.Task == "demote" && (succeeded || ignored || monitorFinding(r.Status, r.RC) == foundNothing):
+	case p.Task == cib.OpDemote && (succeeded || ignored || monitorFinding(r.Status, r.RC) == foundNothing):
 		c := *old
 		c.Promoted = false
 		n.setClaim(c, out)
@@ -114,7 +114,7 @@ func (n *State) claimStarted(p *Pending, r *Result, target string, out *Outcome)
 	if n.Node(target) == nil {
 		return // it was removed meanwhile
 	}
-	if p.Task == "migrate_to" && (!old.Holds() || old.Source != p.Node) { // the target was fenced meanwhile
+	if p.Task == cib.OpMigrateTo && (!old.Holds() || old.Source != p.Node) { // the target was fenced meanwhile
 		mayHaveArrived := r.Status == StatusDone && r.RC == rcOK && !n.isOff(n.Remote(target)) // after its boot
 		if old.Holds() || !mayHaveArrived {
 			return
@@ -128,7 +128,7 @@ func (n *State) claimStarted(p *Pending, r *Result, target string, out *Outcome)
 	}
 	if target == p.Node {
 		c.Call = max(c.Call, r.CallID)
-		c.Promoted = c.Promoted || p.Task == "promote"
+		c.Promoted = c.Promoted || p.Task == cib.OpPromote
 	}
 	n.setClaim(c, out)
 }
@@ -270,7 +270,7 @@ func (n *State) claimForgotten(st *cib.NodeState, resource string, configured fu
 		return
 	}
 	last := LastChange(st.Resource(resource))
-	stopFailed := last != nil && last.Operation == "stop" && last.RC != rcOK
+	stopFailed := last != nil && last.Operation == cib.OpStop && last.RC != rcOK
 	switch {
 	case c.State == ClaimUnprobed:
 		n.dropClaim(resource, st.Name, out)
@@ -332,7 +332,7 @@ func (n *State) confirmStopped(c *ConfirmStopped, out *Outcome) error {
 // resource is stopped, as the node would report it if it had seen that itself.
 func (s *State) confirmedResult(p *Pending, r *Result) *Result {
 	c := s.Claim(p.Resource, p.Node)
-	if c == nil || c.State != ClaimConfirmed || p.Task != "monitor" || p.IntervalMS != 0 || r.Status != StatusNoSecrets {
+	if c == nil || c.State != ClaimConfirmed || p.Task != cib.OpMonitor || p.IntervalMS != 0 || r.Status != StatusNoSecrets {
 		return r
 	}
 	confirmed := *r
@@ -343,5 +343,5 @@ func (s *State) confirmedResult(p *Pending, r *Result) *Result {
 
 // namesResource reports whether name is the id of a history, or the primitive of which that is an instance.
 func namesResource(name, id string) bool {
-	return name == id || name == configuredID(id)
+	return name == id || name == cib.WithoutInstance(id)
 }

@@ -196,7 +196,7 @@ func (n *State) deriveClaims(out *Outcome) {
 				n.setClaim(Claim{Resource: h.ID, Node: st.Name, Promoted: known.promoted,
 					Class: h.Class, Provider: h.Provider, Type: h.Type, Digest: known.digest}, out)
 			}
-			if to := LastChange(h); to != nil && to.Operation == "migrate_to" && !n.tookPartSince(h.ID, to) {
+			if to := LastChange(h); to != nil && to.Operation == cib.OpMigrateTo && !n.tookPartSince(h.ID, to) {
 				n.setClaim(Claim{Resource: h.ID, Node: to.MigrateTarget, Source: st.Name,
 					Class: h.Class, Provider: h.Provider, Type: h.Type, Digest: to.OpDigest}, out)
 			}
@@ -225,7 +225,7 @@ func LastChange(h *cib.ResourceHistory) (last *cib.HistoryOp) {
 func (s *State) tookPartSince(resource string, to *cib.HistoryOp) bool {
 	h := s.Document.Status.Node(to.MigrateTarget).Resource(resource)
 	return h != nil && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool {
-		return DecidedLater(&op, to) || byItself(&op) || op.Operation == "migrate_from" && !DecidedLater(to, &op)
+		return DecidedLater(&op, to) || byItself(&op) || op.Operation == cib.OpMigrateFrom && !DecidedLater(to, &op)
 	})
 }
 
@@ -246,7 +246,7 @@ func readHistory(h *cib.ResourceHistory) (known historyState) {
 	}
 	ops := make([]*cib.HistoryOp, 0, 8)
 	for i := range h.Operations {
-		if op := &h.Operations[i]; op.Operation != taskNotify && op.CallID >= 0 {
+		if op := &h.Operations[i]; op.Operation != cib.OpNotify && op.CallID >= 0 {
 			ops = append(ops, op)
 		}
 	}
@@ -257,21 +257,21 @@ func readHistory(h *cib.ResourceHistory) (known historyState) {
 			known.digest = op.OpDigest
 		}
 		done := op.Status == StatusDone
-		probe := op.Operation == "monitor" && op.Interval == 0
+		probe := op.Operation == cib.OpMonitor && op.Interval == 0
 		found := monitorFinding(op.Status, op.RC)
 		if op.Interval == 0 {
 			known.unprobed = probe && found == foundUnprobed
 		}
 		switch {
-		case op.Operation == "stop" && done && op.RC == rcOK,
-			op.Operation == "monitor" && found == foundNothing,
+		case op.Operation == cib.OpStop && done && op.RC == rcOK,
+			op.Operation == cib.OpMonitor && found == foundNothing,
 			probe && (found == foundUnusable || found == foundUnprobed):
 			known.active, known.promoted, known.failed = false, false, false
-		case op.Operation == "monitor" && (found == foundActive || found == foundPromoted):
+		case op.Operation == cib.OpMonitor && (found == foundActive || found == foundPromoted):
 			known.active, known.promoted, known.failed = true, found == foundPromoted, op.RC == rcFailedPromoted
 		default:
 			known.active, known.failed = true, !done || op.RC != rcOK
-			known.promoted = op.Operation == "promote" || known.promoted && (known.failed || op.Operation != "demote")
+			known.promoted = op.Operation == cib.OpPromote || known.promoted && (known.failed || op.Operation != cib.OpDemote)
 		}
 	}
 	return known

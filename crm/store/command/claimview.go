@@ -109,7 +109,7 @@ func (s *State) arrives(c *Claim) bool {
 	}
 	h := s.Document.Status.Node(c.Source).Resource(c.Resource)
 	return h != nil && slices.ContainsFunc(h.Operations, func(to cib.HistoryOp) bool {
-		return to.Operation == "migrate_to" && to.MigrateTarget == c.Node && !s.tookPartSince(c.Resource, &to)
+		return to.Operation == cib.OpMigrateTo && to.MigrateTarget == c.Node && !s.tookPartSince(c.Resource, &to)
 	})
 }
 
@@ -124,7 +124,7 @@ func (s *State) showClaims(ed *cib.Editor) {
 		at := ed.History(n, c.Resource, cib.ResourceHistory{ID: c.Resource, Class: c.Class, Provider: c.Provider, Type: c.Type})
 		h := &ed.State(n).History[at]
 		h.Claimed = true
-		probe := Pending{Resource: c.Resource, Node: c.Node, Task: "monitor", ExpectedRC: rcNotRunning}
+		probe := Pending{Resource: c.Resource, Node: c.Node, Task: cib.OpMonitor, ExpectedRC: rcNotRunning}
 		result := Result{CallID: c.known.call + 1, LastChange: -1}
 		if c.Promoted {
 			result.RC = rcPromoted
@@ -168,7 +168,7 @@ func ConfiguredIn(c *cib.Configuration) func(resource string) bool {
 				}
 			})
 		}
-		base, _, _ := strings.Cut(resource, ":")
+		base := cib.WithoutInstance(resource)
 		// A bundle has resources of its own for containers and addresses, which are named after it.
 		return primitives[base] || slices.ContainsFunc(bundles, func(prefix string) bool { return strings.HasPrefix(base, prefix) })
 	}

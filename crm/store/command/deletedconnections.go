@@ -43,7 +43,7 @@ func (s *State) showHeld(ed *cib.Editor, r *RemoteNode) {
 	}
 	n := ed.Node(relay.Name, NodeStateID(relay.NodeID))
 	at := ed.History(n, name, cib.ResourceHistory{ID: name, Class: "ocf", Provider: "pacemaker", Type: "remote"})
-	probe := &Pending{Node: relay.Name, Task: "monitor", Resource: name, ExpectedRC: rcNotRunning}
+	probe := &Pending{Node: relay.Name, Task: cib.OpMonitor, Resource: name, ExpectedRC: rcNotRunning}
 	op := entryOf(probe, &Result{CallID: 1, LastChange: -1})
 	op.ID = entryID(probe)
 	ed.Record(n, at, op)

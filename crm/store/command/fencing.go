@@ -136,11 +136,11 @@ func (s *State) HasFencing(by string, id ActionID) bool {
 // wants the target fenced must ask again.
 func (n *State) giveUpFencing(match func(*Pending) bool, detail string, timeMS int64, out *Outcome) {
 	for i := range n.Pending {
-		if p := &n.Pending[i]; p.Task == "stonith" && match(p) {
+		if p := &n.Pending[i]; p.Task == cib.OpFence && match(p) {
 			n.fencedAs(fencingRecord(p, detail, timeMS, n.Index))
 		}
 	}
-	n.dropPending(func(p *Pending) bool { return p.Task == "stonith" && match(p) }, out)
+	n.dropPending(func(p *Pending) bool { return p.Task == cib.OpFence && match(p) }, out)
 }
 
 // resumeFencing gives the fencings that a node has under way to the new process of it. The runner of the machine
@@ -148,7 +148,7 @@ func (n *State) giveUpFencing(match func(*Pending) bool, detail string, timeMS i
 func (n *State) resumeFencing(node string, incarnation uint64) {
 	n.Pending = slices.Clone(n.Pending)
 	for i := range n.Pending {
-		if p := &n.Pending[i]; p.Task == "stonith" && p.Node == node {
+		if p := &n.Pending[i]; p.Task == cib.OpFence && p.Node == node {
 			p.Incarnation = incarnation
 		}
 	}

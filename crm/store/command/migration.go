@@ -38,13 +38,13 @@ func (s *State) migrations(ed *cib.Editor) {
 				switch {
 				case !migration(op) || op.CallID < 0:
 					return false
-				case op.Operation == "migrate_from":
+				case op.Operation == cib.OpMigrateFrom:
 					return op.CallID < last
 				}
 				return op.CallID < newest.CallID && (over(&before, h.ID, &op, &newest) || s.settled(h.ID, nodes[i].Name, op.MigrateTarget, &newest))
 			})
 			for x := range *ops {
-				if op := &(*ops)[x]; op.Operation == "migrate_to" && op.CallID >= 0 {
+				if op := &(*ops)[x]; op.Operation == cib.OpMigrateTo && op.CallID >= 0 {
 					op.LastRCChange = max(op.LastRCChange, lastBefore(&before, h.ID, op))
 				}
 			}
@@ -56,21 +56,21 @@ func (s *State) migrations(ed *cib.Editor) {
 // brought it anew since, and the target has shown what became of it.
 func (s *State) settled(resource, source, target string, newest *cib.HistoryOp) bool {
 	arrived := s.Claim(resource, target)
-	left := !s.Claim(resource, source).Holds() || newest.Operation == "start" || newest.Operation == "migrate_from"
+	left := !s.Claim(resource, source).Holds() || newest.Operation == cib.OpStart || newest.Operation == cib.OpMigrateFrom
 	return s.Feature >= Level4 && left && (!arrived.Holds() || arrived.Source != source)
 }
 
 // acts reports whether an entry is of an operation that changes whether a resource is active.
 func acts(op *cib.HistoryOp) bool {
 	switch op.Operation {
-	case "start", "stop", "migrate_to", "migrate_from":
+	case cib.OpStart, cib.OpStop, cib.OpMigrateTo, cib.OpMigrateFrom:
 		return true
 	}
 	return false
 }
 
 // gone reports whether an entry is of a monitor that did not find the resource.
-func gone(op *cib.HistoryOp) bool { return op.Operation == "monitor" && op.RC == 7 }
+func gone(op *cib.HistoryOp) bool { return op.Operation == cib.OpMonitor && op.RC == 7 }
 
 // migration reports whether an entry is that of a migration, and not the copy that is kept of a failure.
 func migration(op cib.HistoryOp) bool {
@@ -86,7 +86,7 @@ func lastBefore(st *cib.Status, resource string, to *cib.HistoryOp) (last int64)
 	}
 	for _, op := range h.Operations {
 		t, n := DecidedBy(op.TransitionKey)
-		if op.CallID >= 0 && (t < term || t == term && (n < transition || n == transition && op.Operation == "monitor" && op.Interval == 0)) {
+		if op.CallID >= 0 && (t < term || t == term && (n < transition || n == transition && op.Operation == cib.OpMonitor && op.Interval == 0)) {
 			last = max(last, op.LastRCChange)
 		}
 	}
@@ -98,7 +98,7 @@ func lastBefore(st *cib.Status, resource string, to *cib.HistoryOp) (last int64)
 func over(st *cib.Status, resource string, to, newest *cib.HistoryOp) bool {
 	h := st.Node(to.MigrateTarget).Resource(resource)
 	return h != nil && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool {
-		return op.CallID >= 0 && (acts(&op) && DecidedLater(&op, to) || op.Operation == "monitor" && !byItself(newest) && DecidedLater(&op, newest))
+		return op.CallID >= 0 && (acts(&op) && DecidedLater(&op, to) || op.Operation == cib.OpMonitor && !byItself(newest) && DecidedLater(&op, newest))
 	})
 }
 
@@ -116,13 +116,13 @@ func (n *State) sent(ed *cib.Editor, node int, resource string) {
 	}
 	source := *ed.State(node)
 	for i := range n.Pending {
-		if p := &n.Pending[i]; p.Task == "migrate_to" && p.Node == source.Name && (resource == "" || p.Resource == resource) {
+		if p := &n.Pending[i]; p.Task == cib.OpMigrateTo && p.Node == source.Name && (resource == "" || p.Resource == resource) {
 			lookAgain(ed, p.Resource, p.Attributes["CRM_meta_migrate_target"], func(op cib.HistoryOp) bool { return DecidedLater(&op, &cib.HistoryOp{TransitionKey: transitionKey(p)}) })
 		}
 	}
 	for _, h := range source.History {
 		for i := range h.Operations {
-			if to := &h.Operations[i]; to.Operation == "migrate_to" && (resource == "" || h.ID == resource) {
+			if to := &h.Operations[i]; to.Operation == cib.OpMigrateTo && (resource == "" || h.ID == resource) {
 				lookAgain(ed, h.ID, to.MigrateTarget, func(op cib.HistoryOp) bool { return DecidedLater(&op, to) })
 			}
 		}

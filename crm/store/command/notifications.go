@@ -3,6 +3,8 @@ package command
 import (
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/crm/cib"
 )
 
 // Notification is a notification that instances of a clone are still to get. It is recorded with the dispatch of the operation that it
@@ -48,7 +50,7 @@ func (n *Notification) supersedes(o *Notification) bool {
 	if n.Fenced != o.Fenced || len(n.To) == 0 || n.Fenced != "" && n.sameDecision(o) {
 		return false
 	}
-	return slices.ContainsFunc(o.To, func(p Pending) bool { return configuredID(p.Resource) == configuredID(n.To[0].Resource) })
+	return slices.ContainsFunc(o.To, func(p Pending) bool { return cib.WithoutInstance(p.Resource) == cib.WithoutInstance(n.To[0].Resource) })
 }
 
 // oweNotifications records the notifications that the actions of a dispatch call for, and drops those that it withdraws.
@@ -98,7 +100,7 @@ func (n *Notification) settledBy(q, p *Pending) bool {
 
 // notified records that a notify operation is not owed any more.
 func (n *State) notified(p *Pending) {
-	if p.Task != taskNotify {
+	if p.Task != cib.OpNotify {
 		return
 	}
 	owes := func(x Notification) bool {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/crm/cib"
 )
 
 // The notifications of a fencing stay owed until the receiver has got one that names the fenced node, of that stage or of a later one.
@@ -11,7 +13,7 @@ func TestNotifications_OfAFencing(t *testing.T) {
 	t.Parallel()
 	notify := func(stage, nodes string) Pending {
 		kind, operation, _ := strings.Cut(stage, "-")
-		return Pending{Task: taskNotify, Node: "alpha", Resource: "db", Attributes: map[string]string{
+		return Pending{Task: cib.OpNotify, Node: "alpha", Resource: "db", Attributes: map[string]string{
 			"CRM_meta_notify_type": kind, "CRM_meta_notify_operation": operation, "CRM_meta_notify_" + operation + "_uname": nodes}}
 	}
 	all := func(transition uint64) (list []Notification) {

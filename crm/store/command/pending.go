@@ -24,7 +24,7 @@ func (s *State) KnowsMonitor(node string, key *RecurringKey) bool {
 type pendingKey struct{ task, subject string }
 
 func keyOf(p *Pending) pendingKey {
-	if p.Task == "stonith" {
+	if p.Task == cib.OpFence {
 		return pendingKey{p.Task, p.Target}
 	}
 	return pendingKey{p.Task, p.Resource}

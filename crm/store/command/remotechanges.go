@@ -65,6 +65,6 @@ func (s *State) GuestFencing(before *State, name string) *FencingRecord {
 func cycledSince(now, old *cib.ResourceHistory) bool {
 	return slices.ContainsFunc(now.Operations, func(op cib.HistoryOp) bool {
 		known := slices.ContainsFunc(old.Operations, func(x cib.HistoryOp) bool { return x.CallID == op.CallID })
-		return !known && (op.Operation == "stop" || op.Operation == "start") && op.RC == rcOK && op.Status == StatusDone
+		return !known && (op.Operation == cib.OpStop || op.Operation == cib.OpStart) && op.RC == rcOK && op.Status == StatusDone
 	})
 }

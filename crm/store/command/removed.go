@@ -69,7 +69,7 @@ func (n *State) stillRemoved(configured map[string]*cib.Resource, timeMS int64) 
 			known = map[string]bool{}
 			for i := range n.Document.Status.Nodes {
 				for _, h := range n.Document.Status.Nodes[i].History {
-					known[configuredID(h.ID)] = true
+					known[cib.WithoutInstance(h.ID)] = true
 				}
 			}
 		}
@@ -189,10 +189,10 @@ func (s *State) describeRemoved(ed *cib.Editor) {
 	}
 	for _, st := range ed.Document().Status.Nodes {
 		for j := range st.History {
-			if h := &st.History[j]; attrs[configuredID(h.ID)] != nil {
+			if h := &st.History[j]; attrs[cib.WithoutInstance(h.ID)] != nil {
 				i := ed.Node(st.Name, st.ID)
 				at := ed.History(i, h.ID, cib.ResourceHistory{ID: h.ID})
-				ed.State(i).History[at].Extra = attrs[configuredID(h.ID)]
+				ed.State(i).History[at].Extra = attrs[cib.WithoutInstance(h.ID)]
 			}
 		}
 	}

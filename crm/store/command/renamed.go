@@ -43,7 +43,7 @@ func (n *State) handOverRenamed(before *cib.Configuration, was, now map[string]*
 
 // changing reports whether an operation is under way that may change what a claim says.
 func (s *State) changing(c *Claim) bool {
-	return slices.ContainsFunc(s.Pending, func(p Pending) bool { return p.Resource == c.Resource && p.Task != "cancel" })
+	return slices.ContainsFunc(s.Pending, func(p Pending) bool { return p.Resource == c.Resource && p.Task != cib.OpCancel })
 }
 
 // byDefinition lists, by definitionKey, the primitives that are in one set and not in the other.

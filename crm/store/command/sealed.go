@@ -170,8 +170,7 @@ func (n *State) secretChanged(secret string, out *Outcome) {
 		return
 	}
 	of := func(id string) []string {
-		base, _, _ := strings.Cut(id, ":")
-		return users[base]
+		return users[cib.WithoutInstance(id)]
 	}
 	n.Pending = slices.Clone(n.Pending)
 	for i := range n.Pending {

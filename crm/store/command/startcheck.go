@@ -30,7 +30,7 @@ func (k *StartCheck) Admit(p *Pending) error {
 	if target == "" || k.state.Feature < Level4 || mutant.NoStartCheck {
 		return nil
 	}
-	promote := p.Task == "promote"
+	promote := p.Task == cib.OpPromote
 	source := p.Attributes["CRM_meta_migrate_source"] // source and target of a live migration count once
 	var others []*Claim
 	for _, c := range slices.Concat(k.state.claimsOf(p.Resource), k.admitted[p.Resource]) {
@@ -54,7 +54,7 @@ func (k *StartCheck) Admit(p *Pending) error {
 // numbers that the agent is given, too. Each instance of a globally unique clone has an id of its own, and runs once.
 func instanceLimit(p *Pending) int {
 	name := "CRM_meta_clone_max"
-	if p.Task == "promote" {
+	if p.Task == cib.OpPromote {
 		name = "CRM_meta_promoted_max"
 	}
 	limit, err := strconv.Atoi(p.Attributes[name])
@@ -100,7 +100,7 @@ func (e *ClaimError) Nodes() string {
 // Error implements error.
 func (e *ClaimError) Error() string {
 	role := "run"
-	if e.Task == "promote" {
+	if e.Task == cib.OpPromote {
 		role = "be promoted"
 	}
 	return fmt.Sprintf("%s of %s on %s is refused: it may still %s on %s, and the limit is %d", e.Task, e.Resource, e.Node, role, e.Nodes(), e.Limit)

@@ -144,14 +144,14 @@ func (n *State) delaysStarts() bool {
 
 // looked reports whether what runs on a node is known: a new process is asked for everything first.
 func (n *State) looked(st *cib.NodeState) bool {
-	return len(st.History) > 0 && !slices.ContainsFunc(n.Pending, func(p Pending) bool { return p.Node == st.Name && p.Task == "monitor" && p.IntervalMS == 0 })
+	return len(st.History) > 0 && !slices.ContainsFunc(n.Pending, func(p Pending) bool { return p.Node == st.Name && p.Task == cib.OpMonitor && p.IntervalMS == 0 })
 }
 
 // orphansOf returns the operations of a node, oldest first, whose results a new process of it may still hand in.
 func (n *State) orphansOf(name string) (list []Pending) {
 	for _, from := range [...][]Pending{n.Orphans, n.Pending} {
 		for i := range from {
-			if from[i].Node == name && from[i].Task != "stonith" {
+			if from[i].Node == name && from[i].Task != cib.OpFence {
 				list = append(list, from[i])
 			}
 		}
@@ -189,7 +189,7 @@ func (n *State) dispatch(d *Dispatch, timeMS int64, out *Outcome) error {
 		if m == nil || !m.Online || m.Incarnation != a.Incarnation {
 			return fmt.Errorf("%s: node %s is not the process any more that the decision knew", a.Key, a.Node)
 		}
-		if m.Own > d.BaseIndex && a.Task != "stonith" {
+		if m.Own > d.BaseIndex && a.Task != cib.OpFence {
 			return fmt.Errorf("%s: node %s has stopped something by itself of which the decision did not know", a.Key, a.Node)
 		}
 		if a.ID.Term != d.Term || a.ID.Transition != d.Transition {
@@ -238,12 +238,12 @@ func (n *State) internal(ed *cib.Editor, a InternalAction) error {
 	}
 	i := ed.Node(a.Node, id)
 	switch a.Task {
-	case "clear_failcount":
+	case cib.OpClearFailures:
 		clearFailures(ed, i, a.Resource, "", 0)
 		if n.Feature >= Level3 {
 			dropLastFailure(ed, i, a.Resource)
 		}
-	case "lrm_delete", "delete":
+	case cib.OpDeleteHistory, cib.OpDelete:
 		ed.DeleteHistory(i, a.Resource)
 	default:
 		if a.Task != TaskAssumeStopped || n.Feature < Level4 {
@@ -259,7 +259,7 @@ func (n *State) internal(ed *cib.Editor, a InternalAction) error {
 func dropLastFailure(ed *cib.Editor, i int, resource string) {
 	last := func(op cib.HistoryOp) bool { return strings.HasSuffix(op.ID, "_last_failure_0") }
 	for _, h := range ed.State(i).History {
-		if base, _, _ := strings.Cut(h.ID, ":"); (h.ID == resource || base == resource) && slices.ContainsFunc(h.Operations, last) {
+		if base := cib.WithoutInstance(h.ID); (h.ID == resource || base == resource) && slices.ContainsFunc(h.Operations, last) {
 			at := ed.History(i, h.ID, cib.ResourceHistory{ID: h.ID})
 			own := &ed.State(i).History[at]
 			own.Operations = slices.DeleteFunc(own.Operations, last)
@@ -292,7 +292,7 @@ func failCounts(st *cib.NodeState, resource, operation string, intervalMS int64)
 					continue
 				}
 				rsc, op, _ := strings.Cut(rest, "#")
-				base, _, _ := strings.Cut(rsc, ":")
+				base := cib.WithoutInstance(rsc)
 				if resource != "" && rsc != resource && base != resource {
 					continue
 				}
@@ -342,10 +342,10 @@ func (n *State) results(list []Result, timeMS int64, out *Outcome) error {
 		}
 		ended.end(at)
 		// What an agent makes of a notification is its own matter: one that cannot do what it is told may just be the one to recover.
-		expected := n.success(r, p.Task, p.ExpectedRC) || n.Feature >= Level2 && p.Task == taskNotify && r.Status != StatusCancelled
+		expected := n.success(r, p.Task, p.ExpectedRC) || n.Feature >= Level2 && p.Task == cib.OpNotify && r.Status != StatusCancelled
 		out.Finished = append(out.Finished, Finished{p, expected})
 		out.DecisionNeeded = true
-		if p.Task == "stonith" {
+		if p.Task == cib.OpFence {
 			ended.drop(n)
 			n.Document = ed.Document()
 			n.fenced(&p, r, timeMS, out)
@@ -385,11 +385,11 @@ func (n *State) unasked(ed *cib.Editor, r *Result, timeMS int64, out *Outcome) *
 	case r.Local == nil:
 		n.orphan(ed, r, out)
 		n.fencedLate(r, timeMS)
-	case r.Local.Task == "stonith":
+	case r.Local.Task == cib.OpFence:
 		n.Document = ed.Document()
 		n.ownFencing(r, timeMS, out)
 		ed = cib.NewEditor(n.Document)
-	case r.Local.Node == r.Node && (r.Local.Task == "stop" || r.Local.Task == "demote" || r.Local.Task == "monitor" && r.Local.IntervalMS == 0):
+	case r.Local.Node == r.Node && (r.Local.Task == cib.OpStop || r.Local.Task == cib.OpDemote || r.Local.Task == cib.OpMonitor && r.Local.IntervalMS == 0):
 		n.finish(ed, r.Local, r, out)
 		n.Members = slices.Clone(n.Members)
 		n.Member(r.Node).Own = n.Index
@@ -406,7 +406,7 @@ func (n *State) orphan(ed *cib.Editor, r *Result, out *Outcome) {
 	}
 	p := n.Orphans[at]
 	n.Orphans = slices.Delete(slices.Clone(n.Orphans), at, at+1)
-	if p.Task == "migrate_to" && r.Status == StatusDone && r.RC == 0 && n.Feature >= Level2 {
+	if p.Task == cib.OpMigrateTo && r.Status == StatusDone && r.RC == 0 && n.Feature >= Level2 {
 		n.claimResult(&p, r, out)
 		n.sentLate(ed, &p)
 	} else {
@@ -423,8 +423,6 @@ func historyNode(p *Pending) string {
 	return p.Node
 }
 
-const taskNotify = "notify"
-
 // finish writes the history entry of a finished operation (docs/policy/simulation.md 4 has the names of
 // entries) and counts its failure.
 func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
@@ -434,14 +432,14 @@ func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
 		return
 	}
 	i := ed.Node(name, id)
-	if p.Task == "cancel" {
+	if p.Task == cib.OpCancel {
 		n.cancelled(ed, i, p)
 		return
 	}
 	if n.Feature >= Level4 && p.IsConnection() && !n.connectionResult(p, r, out) {
 		return
 	}
-	if p.Task == "stop" && r.Status == StatusDone {
+	if p.Task == cib.OpStop && r.Status == StatusDone {
 		n.probeNamesakes(ed, i, p)
 	}
 	r = n.confirmedResult(p, r)
@@ -467,10 +465,10 @@ func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
 	if n.Feature >= Level2 {
 		carryOn(&op, p, ed.State(i).History[h].Operations)
 	}
-	probe := p.Task == "monitor" && p.IntervalMS == 0
+	probe := p.Task == cib.OpMonitor && p.IntervalMS == 0
 	failed := !n.success(r, p.Task, p.ExpectedRC)
 	switch {
-	case failed && p.Task == taskNotify && n.Feature >= Level2:
+	case failed && p.Task == cib.OpNotify && n.Feature >= Level2:
 		op.ID = entryID(p)
 		ed.Record(i, h, op)
 		out.Failed = append(out.Failed, Failure{name, p.Resource, p.Task, p.IntervalMS, r.RC, r.Status, r.ExitReason})
@@ -486,7 +484,7 @@ func (n *State) finish(ed *cib.Editor, p *Pending, r *Result, out *Outcome) {
 		op.ID = entryID(p)
 		n.record(ed, i, h, op)
 	}
-	if r.Status == StatusDone && p.Task == "stop" && r.RC == 0 {
+	if r.Status == StatusDone && p.Task == cib.OpStop && r.RC == 0 {
 		n.dropRecurring(ed, i, h)
 	}
 }
@@ -535,10 +533,10 @@ func entryOf(p *Pending, r *Result) cib.HistoryOp {
 		FeatureSet: featureSet, Origin: "quorated", Output: r.Output,
 	}
 	switch p.Task {
-	case "reload", "reload-agent":
-		op.Operation = "start"
+	case cib.OpReload, cib.OpReloadAgent:
+		op.Operation = cib.OpStart
 		op.Key = p.Resource + "_start_0"
-	case "migrate_to", "migrate_from":
+	case cib.OpMigrateTo, cib.OpMigrateFrom:
 		op.MigrateSource, op.MigrateTarget = p.Attributes["CRM_meta_migrate_source"], p.Attributes["CRM_meta_migrate_target"]
 	}
 	op.TransitionKey = transitionKey(p)
@@ -581,9 +579,9 @@ func digestAttrs(p *Pending) []transition.Attr {
 
 func entryID(p *Pending) string {
 	switch {
-	case p.Task == "notify":
+	case p.Task == cib.OpNotify:
 		return p.Resource + "_" + p.Attributes["CRM_meta_notify_type"] + "_notify_" + p.Attributes["CRM_meta_notify_operation"] + "_0"
-	case p.Task == "migrate_to" || p.Task == "migrate_from":
+	case p.Task == cib.OpMigrateTo || p.Task == cib.OpMigrateFrom:
 		return p.Resource + "_" + p.Task + "_0"
 	case p.IntervalMS > 0:
 		return p.Resource + "_" + p.Task + "_" + strconv.FormatInt(p.IntervalMS, 10)
@@ -607,8 +605,8 @@ func (n *State) recurring(ed *cib.Editor, r *Result, out *Outcome) {
 		return
 	}
 	h := ed.History(i, r.Recurring.Resource, cib.ResourceHistory{ID: r.Recurring.Resource})
-	if was := &st.History[at]; r.Recurring.Task == "monitor" {
-		n.claimResult(&Pending{Node: r.Node, Task: "monitor", IntervalMS: r.Recurring.IntervalMS,
+	if was := &st.History[at]; r.Recurring.Task == cib.OpMonitor {
+		n.claimResult(&Pending{Node: r.Node, Task: cib.OpMonitor, IntervalMS: r.Recurring.IntervalMS,
 			Resource: was.ID, Class: was.Class, Provider: was.Provider, Type: was.Type}, r, out)
 	}
 	op := ops[o]
@@ -630,7 +628,7 @@ func (n *State) recurring(ed *cib.Editor, r *Result, out *Outcome) {
 // yet works: that is shown, and counts as no failure.
 func (n *State) success(r *Result, task string, expected int) bool {
 	rc := r.RC
-	if n.Feature >= Level2 && task == "monitor" {
+	if n.Feature >= Level2 && task == cib.OpMonitor {
 		switch rc {
 		case rcDegraded:
 			rc = rcOK
@@ -657,7 +655,7 @@ func expectedRC(key string) int {
 // countFailure counts a failure: a failed stop, and a failed start while start-failure-is-fatal holds, for
 // good; others by one.
 func (n *State) countFailure(ed *cib.Editor, i int, resource, task string, intervalMS, seconds int64) {
-	fatal := task == "stop" || task == "start" && n.startFailureFatal()
+	fatal := task == cib.OpStop || task == cib.OpStart && n.startFailureFatal()
 	ed.AddFailure(i, resource, task, intervalMS, fatal, seconds)
 }
 
@@ -686,7 +684,7 @@ func (n *State) forget(f *Forget, out *Outcome) error {
 		var ids []string
 		for j := range ed.State(at).History {
 			h := &ed.State(at).History[j]
-			base, _, _ := strings.Cut(h.ID, ":")
+			base := cib.WithoutInstance(h.ID)
 			if f.Resource != "" && h.ID != f.Resource && base != f.Resource {
 				continue
 			}

@@ -19,7 +19,7 @@ func (n *State) claimSuccessors(was, now map[string]*cib.Resource, out *Outcome)
 	givenUp := !cib.IsTrue(n.Property("stop-removed-resources"))
 	for _, old := range slices.Clone(n.Claims) { // setClaim adds to the list
 		m := n.Member(old.Node)
-		before, after := was[configuredID(old.Resource)], now[configuredID(old.Resource)]
+		before, after := was[cib.WithoutInstance(old.Resource)], now[cib.WithoutInstance(old.Resource)]
 		switch {
 		case m == nil || m.Incarnation != 0, !old.Holds() || old.State == ClaimUnprobed:
 			continue

@@ -88,7 +88,7 @@ func (s *State) Held() bool { return s.Takeover != nil && s.Takeover.Phase != Ph
 
 // Withholds reports whether the hold forbids an operation.
 func (s *State) Withholds(task string, intervalMS int64) bool {
-	return s.Held() && task != "cancel" && (task != "monitor" || intervalMS != 0)
+	return s.Held() && task != cib.OpCancel && (task != cib.OpMonitor || intervalMS != 0)
 }
 
 // WithholdsWatchdog reports whether the watchdogs must be left to sbd.
@@ -121,7 +121,7 @@ func (n *State) takeoverStep(step *TakeoverStep, timeMS int64, out *Outcome) err
 		return errors.New("only a held cluster is probed by a takeover")
 	}
 	if step.Phase == PhaseHolding {
-		if at := slices.IndexFunc(n.Pending, func(p Pending) bool { return p.Task != "monitor" }); at >= 0 {
+		if at := slices.IndexFunc(n.Pending, func(p Pending) bool { return p.Task != cib.OpMonitor }); at >= 0 {
 			return fmt.Errorf("%s is under way on %s", n.Pending[at].Key, n.Pending[at].Node)
 		}
 	}

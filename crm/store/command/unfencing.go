@@ -91,7 +91,7 @@ func runs(h cib.ResourceHistory) bool {
 		if op.Status != 0 || op.RC != 0 && op.RC != 8 {
 			continue
 		}
-		if op.Operation == "stop" {
+		if op.Operation == cib.OpStop {
 			return false
 		}
 		up = true

@@ -19,15 +19,9 @@ type Untried struct {
 	Spent bool `cbor:"3,keyasint,omitempty"`
 }
 
-// configuredID is the id of a resource without the number of an instance.
-func configuredID(resource string) string {
-	id, _, _ := strings.Cut(resource, ":")
-	return id
-}
-
 // untried is the place of the resource of an operation in State.Untried, if the operation was dispatched for that definition.
 func (n *State) untried(p *Pending) (at int, is bool) {
-	at, is = slices.BinarySearchFunc(n.Untried, configuredID(p.Resource), func(u Untried, id string) int { return strings.Compare(u.Resource, id) })
+	at, is = slices.BinarySearchFunc(n.Untried, cib.WithoutInstance(p.Resource), func(u Untried, id string) int { return strings.Compare(u.Resource, id) })
 	return at, is && p.Index > n.Untried[at].Since
 }
 
@@ -70,7 +64,7 @@ func (n *State) tried(finished []Finished) {
 	var works []int
 	for i := range finished {
 		f := &finished[i]
-		runs := f.Task == "start" || f.Task == "migrate_from" || f.IntervalMS > 0 && f.Task == "monitor" && (f.ExpectedRC == rcOK || f.ExpectedRC == rcPromoted)
+		runs := f.Task == cib.OpStart || f.Task == cib.OpMigrateFrom || f.IntervalMS > 0 && f.Task == cib.OpMonitor && (f.ExpectedRC == rcOK || f.ExpectedRC == rcPromoted)
 		if at, is := n.untried(&f.Pending); is && runs && f.Expected {
 			works = append(works, at)
 		}
@@ -91,7 +85,7 @@ func (n *State) tried(finished []Finished) {
 func (n *State) limitFencing(p *Pending, op *cib.HistoryOp, h *cib.ResourceHistory) {
 	at, is := n.untried(p)
 	switch {
-	case n.Feature >= Level4 && p.Task == "stop" && strings.HasPrefix(lastOperation(h).ExitReason, cib.NeverWorked):
+	case n.Feature >= Level4 && p.Task == cib.OpStop && strings.HasPrefix(lastOperation(h).ExitReason, cib.NeverWorked):
 		// The definition may have been corrected or removed since, but the stop is done with the one that was started.
 	case !is || !callsForFencing(p, h):
 		return
@@ -116,9 +110,9 @@ func lastOperation(h *cib.ResourceHistory) cib.HistoryOp {
 func callsForFencing(p *Pending, h *cib.ResourceHistory) bool {
 	onFail := p.Attributes["CRM_meta_on_fail"]
 	switch p.Task {
-	case "start":
+	case cib.OpStart:
 		return strings.EqualFold(onFail, "fence")
-	case "stop":
+	case cib.OpStop:
 		last := lastOperation(h)
 		well := last.Status == StatusDone && slices.Contains([]int{rcOK, rcPromoted, rcDegraded, rcDegradedPromoted}, last.RC)
 		return (onFail == "" || strings.EqualFold(onFail, "fence")) && !well && slices.Contains([]string{"start", "monitor", "stop"}, last.Operation)

@@ -265,7 +265,7 @@ func (o *resourceOptions) top(r *model.Resource) *model.Resource {
 
 // findResource returns the configured resource, its parent and an error that says that there is none.
 func findResource(doc *cib.Document, id string) (r, parent *cib.Resource, err error) {
-	base, _, _ := strings.Cut(id, ":")
+	base := cib.WithoutInstance(id)
 	cib.EachResource(&doc.Config, func(x, p *cib.Resource) {
 		if x.ID == id || r == nil && x.ID == base {
 			r, parent = x, p

@@ -193,7 +193,7 @@ func (o *resourceOptions) digests(c *cluster, v *model.Cluster, r *model.Resourc
 			}
 		}
 	}
-	task := "start"
+	task := cib.OpStart
 	if at := slices.IndexFunc(history, func(e cib.HistoryOp) bool { return strings.HasSuffix(e.ID, "_last_0") }); at >= 0 {
 		task = history[at].Operation
 	}

@@ -173,7 +173,7 @@ func hindrances(v *model.Cluster, x *model.Resource, node *model.Node) (list []h
 	add := func(attribute, value, format string, a ...any) {
 		list = append(list, hindrance{fmt.Sprintf(format, a...), attribute, value})
 	}
-	switch role, top := model.ParseRole(x.TargetRole), x.Top(false); {
+	switch role, top := cib.RoleOf(x.TargetRole), x.Top(false); {
 	case role == model.RoleStopped:
 		add("remain_stopped", "true", "Configuration specifies '%s' should remain stopped", x.ID)
 	case role == model.RoleUnpromoted && top.Clone != nil && top.Clone.Promotable:

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/crm/admin/manual"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/api/editor"
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
 	"github.com/quorate/quorate/crm/policy"
 )
@@ -41,7 +42,7 @@ func (s *Shell) cmdMaintenanceAction(c *call) error {
 	if err != nil {
 		return err
 	}
-	primitive, _, _ := strings.Cut(resource, ":")
+	primitive := cib.WithoutInstance(resource)
 	if _, err := admin.FindResource(st.Document, primitive); err != nil {
 		return err
 	}

@@ -142,14 +142,14 @@ func (s *Shell) cmdPretendOp(c *call) error {
 	interval := int64(0)
 	switch {
 	case task == "probe":
-		task = "monitor"
+		task = cib.OpMonitor
 	case hasInterval:
 		n, err := strconv.ParseInt(seconds, 10, 32)
 		if err != nil || n < 0 {
 			return c.usage("%q is no number of seconds", seconds)
 		}
 		interval = n * 1000
-	case task == "monitor":
+	case task == cib.OpMonitor:
 		for _, o := range r.Operations.List {
 			if ms, err := cib.ParseInterval(o.Interval); o.Name == task && err == nil && interval == 0 {
 				interval = ms

@@ -181,8 +181,7 @@ func (s *Shell) cmdHistoryResource(c *call) error {
 		return err
 	}
 	return s.printEvents(c, slices.DeleteFunc(list, func(e event) bool {
-		base, _, _ := strings.Cut(e.resource, ":")
-		return !wanted[base]
+		return !wanted[cib.WithoutInstance(e.resource)]
 	}))
 }
 

@@ -3,6 +3,7 @@ package web
 import (
 	"slices"
 
+	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/transition"
 )
 
@@ -33,7 +34,7 @@ func steps(g *transition.Graph) []step {
 		if a.Node != "" {
 			text += " on " + a.Node
 		}
-		if a.Task == "stonith" {
+		if a.Task == cib.OpFence {
 			text = "fence " + a.Node
 		}
 		out = append(out, step{Text: text})
