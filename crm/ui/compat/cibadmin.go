@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/status"
@@ -210,9 +209,9 @@ func (o *cibadminOptions) xml(f *frame) (*xmltree.Element, error) {
 	case !o.given:
 		return nil, bare(exitUsage, "Please supply XML to process with -X, -x or -p")
 	case o.pipe:
-		data, err = bounded.ReadAll(f.io.In, xmltree.MaxSize)
+		data, err = readTreeText(f.io.In)
 	case o.file != "":
-		data, err = readDocument(o.file)
+		data, err = readDocument(o.file, xmltree.MaxSize)
 	}
 	if err == nil {
 		data, err = cib.DecodeText(data)

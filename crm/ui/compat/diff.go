@@ -3,7 +3,6 @@ package compat
 import (
 	"strings"
 
-	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/xmltree"
 	"github.com/quorate/quorate/crm/transition"
@@ -27,9 +26,9 @@ func (s *diffSource) read(f *frame) (*xmltree.Element, error) {
 	var err error
 	switch {
 	case s.file == "-":
-		data, err = bounded.ReadAll(f.io.In, xmltree.MaxSize)
+		data, err = readTreeText(f.io.In)
 	case s.file != "":
-		data, err = readDocument(s.file)
+		data, err = readDocument(s.file, xmltree.MaxSize)
 	}
 	if err == nil {
 		data, err = cib.DecodeText(data)

@@ -192,7 +192,7 @@ func (s *simulation) load(in io.Reader) (*cib.Document, error) {
 			return nil, &codeError{exitNotConnected, err}
 		}
 	case s.o.file != "":
-		data, err = readDocument(s.o.file)
+		data, err = readDocument(s.o.file, maxDocument)
 	default:
 		data, err = bounded.ReadAll(in, maxDocument)
 	}
@@ -213,13 +213,22 @@ func (s *simulation) load(in io.Reader) (*cib.Document, error) {
 	return doc, nil
 }
 
-// readDocument reads a file, compressed or not.
-func readDocument(name string) ([]byte, error) {
-	data, err := bounded.ReadFile(name, maxDocument)
+// readTreeText reads a stream, compressed or not, of which a tree is to be made.
+func readTreeText(in io.Reader) ([]byte, error) {
+	data, err := bounded.ReadAll(in, xmltree.MaxSize)
 	if err != nil {
 		return nil, err
 	}
-	if data, err = cib.Unpack(data, maxDocument); err != nil {
+	return cib.Unpack(data, xmltree.MaxSize)
+}
+
+// readDocument reads a file, compressed or not, that has at most limit bytes when it is unpacked.
+func readDocument(name string, limit int64) ([]byte, error) {
+	data, err := bounded.ReadFile(name, limit)
+	if err != nil {
+		return nil, err
+	}
+	if data, err = cib.Unpack(data, limit); err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return data, nil
@@ -474,7 +483,7 @@ func (s *simulation) profile() error {
 }
 
 func decideFile(name string) error {
-	data, err := readDocument(name)
+	data, err := readDocument(name, maxDocument)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (o *verifyOptions) input() ([]byte, error) {
 	case "live":
 		return liveCIB()
 	case "file":
-		data, err := readDocument(o.argument)
+		data, err := readDocument(o.argument, maxDocument)
 		if err != nil {
 			return nil, coded(exitError, "Couldn't parse input file: %w", err)
 		}
