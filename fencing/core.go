@@ -378,6 +378,13 @@ func (c *Core) switchOn(j *job) {
 	}
 }
 
+// SwitchOn completes a reboot of which an earlier process has done the "off" by the devices. It gives no answer.
+func (c *Core) SwitchOn(id, target string, devices []string, now Instant) {
+	c.now = max(c.now, now)
+	c.switchOn(&job{id: id, target: target, action: Reboot, timeout: DefaultTimeout, levels: [][]string{devices}})
+	c.work()
+}
+
 func (j *job) problem(text string) {
 	if len(j.problems) >= maxProblems {
 		return

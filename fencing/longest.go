@@ -1,28 +1,35 @@
 package fencing
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
+
+// UntilOff is how long the device may take at most until the target is off: the question whether it knows the target,
+// and switching off. timeout counts for operations that have none of their own.
+func (d *Device) UntilOff(target string, timeout time.Duration) time.Duration {
+	sum := cmp.Or(d.Off.or(d.Reboot).Timeout, timeout)
+	if k, _ := d.Knows(target); k == Ask {
+		sum += cmp.Or(d.tries(d.question()).Timeout, timeout)
+	}
+	return sum
+}
+
+// BaseDelay is the fixed part of the delay before the target is fenced.
+func (d *Device) BaseDelay(target string) time.Duration { return d.delay(target, 0) }
 
 // Longest is how long the device may take at most until it has confirmed that the target is off, or is given up: its delay, when it is the
-// first that is tried; the question whether it knows the target; switching off; and the question whether it is off.
+// first that is tried; UntilOff; and the question whether the target is off.
 func (d *Device) Longest(target string, timeout time.Duration, first bool) time.Duration {
-	limit := func(t Tries) time.Duration {
-		if t.Timeout > 0 {
-			return t.Timeout
-		}
-		return timeout
-	}
 	if d.Elapsed > 0 {
 		return d.Elapsed
 	}
-	sum := limit(d.Off.or(d.Reboot))
-	if k, _ := d.Knows(target); k == Ask {
-		sum += limit(d.tries(d.question()))
-	}
+	sum := d.UntilOff(target, timeout)
 	if d.Verifies {
-		sum += limit(d.Status)
+		sum += cmp.Or(d.Status.Timeout, timeout)
 	}
 	if first {
-		sum += max(d.delay(target, 0), d.DelayMax)
+		sum += max(d.BaseDelay(target), d.DelayMax)
 	}
 	return sum
 }

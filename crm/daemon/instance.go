@@ -206,6 +206,7 @@ func openInstance(p Paths, cfg *Config, log hclog.Logger, client *runner.Client,
 	d.requests = newPeerRequests(d, d.peers)
 	d.copies = newAuditCopies(d)
 	d.tieBreaker = newTieBreaker(d)
+	d.loop.claim = d.tieBreaker.Claim
 	d.loop.byHand = d.manualOps.finished
 	d.alerts = newAlerts(d.name, uint64(incarnation), time.Now(), func(req agents.Request) error {
 		if s, err := d.loop.State(context.Background(), false); err == nil {
@@ -560,6 +561,9 @@ func (d *instance) record(r controller.DecisionRecord) {
 func (d *instance) commit(ctx context.Context, e *command.Entry) (uint64, command.Outcome, error) {
 	if d.acceptsRemoval(e) {
 		return 0, command.Outcome{}, errDismissed
+	}
+	if d.loop.corrects(e) {
+		return d.correct(ctx, e)
 	}
 	if err := d.loop.awaitQuorum(ctx); err != nil {
 		return 0, command.Outcome{}, err

@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/fencing/watchdog"
 	"github.com/quorate/quorate/membership"
+	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 // Bounds of the loop.
@@ -79,6 +80,7 @@ type loop struct {
 	onPeerNotice func(node.PeerNotice)
 	onRemote     func(*node.Output)                      // takes what concerns remote nodes; must not block
 	onAlerts     func(*cib.Configuration, []alert.Event) // must not block
+	claim        func(context.Context, *command.State, tiebreak.Request) tiebreak.Answer
 	onStart      func(*agents.Request)
 	spared       func(*agents.Request) bool                    // whether it is not to be carried out now
 	onMessages   func([]command.Applied)                       // takes messages from client to client; must not block
@@ -319,6 +321,13 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		if out.Save != nil {
 			saves <- *out.Save
 		}
+		for _, r := range out.Claims {
+			s := l.n.State()
+			group.Go(func() {
+				a := l.claim(ctx, s, r)
+				l.post(func() { l.n.ClaimAnswered(l.now(), time.Now(), a) })
+			})
+		}
 		if s := out.Snapshot; s != nil {
 			group.Go(func() {
 				data, err := s.State.Encode()
@@ -352,7 +361,7 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 			if l.onStart != nil {
 				l.onStart(&req)
 			}
-			attachSecrets(&req, l.n.State(), l.name)
+			attachSecrets(&req, l.n.FencingState(), l.name)
 			if l.spared != nil && l.spared(&req) {
 				l.n.RunFinished(l.now(), time.Now(), agents.Refused(req, agents.StatusError, agents.RCGeneric, "not run: this node is cut off for a drill, and those whom it does not hear are well"))
 				continue

@@ -408,6 +408,7 @@ func (n *network) event(e stream.Event) {
 		}
 		d.log.Debug("stream is down", "peer", int(e.Node), "link", int(e.Link), "error", e.Err)
 		d.loop.post(func() {
+			d.loop.n.StreamAborted(e.Node, errors.Is(e.Err, syscall.ECONNRESET) || errors.Is(e.Err, syscall.EPIPE))
 			d.loop.n.StreamDown(d.loop.now(), e.Node, e.Link, closedByPeer(e.Err))
 			if e.Last {
 				if id := n.raftOf(e.Node); id != 0 {

@@ -45,7 +45,7 @@ func (n *Node) wantsFenced(view *membership.View, p *membership.NodeView) bool {
 	if m == nil || !m.Online || slices.Contains(view.Isolate, p.Node) {
 		return true
 	}
-	if o := n.votes.order; o != nil && o.target == membership.RaftID(m.RaftID) {
+	if n.survivor.contends() && n.survivor.target == membership.RaftID(m.RaftID) {
 		return true
 	}
 	return slices.ContainsFunc(s.Pending, func(q command.Pending) bool {

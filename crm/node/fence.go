@@ -11,7 +11,6 @@ import (
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/base/mutant"
 	"github.com/quorate/quorate/crm/cib"
-	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/node/operation"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
@@ -43,6 +42,11 @@ type fencer struct {
 	cut    map[string]bool     // orders of an earlier process that has switched something off for them
 	kinds  []*fenceKind
 	asked  uint64
+	query  *powerQuery // nil = none is under way
+
+	// restored says that restorePower has run, and attended are the orders that need nothing of it.
+	restored bool
+	attended []string
 
 	told    membership.Instant // when it was proposed last which agents unfence
 	changed membership.Instant // when the metadata of an agent came last
@@ -123,7 +127,7 @@ func (f *fencer) kind(name string) *fenceKind {
 
 // learn asks for the metadata of agents of which it is not known yet.
 func (f *fencer) learn() {
-	f.refresh(f.n.con.state)
+	f.refresh(f.n.FencingState())
 	f.kinds = slices.DeleteFunc(f.kinds, func(k *fenceKind) bool {
 		return !slices.ContainsFunc(f.devices, func(d verify.FenceDevice) bool { return d.Agent.Type == k.name })
 	})
@@ -243,6 +247,7 @@ func (f *fencer) do(p command.Pending) {
 	if f.orders[id] != nil {
 		return
 	}
+	f.attend(id)
 	f.n.note(Warn, "fencing", "target", p.Target, "action", p.FenceOp, "reason", p.Reason)
 	f.orders[id] = &fenceOrder{p: p, running: f.peer(p.Target).Incarnation, boot: f.bootOf(p.Target), contact: f.n.mem.contact(p.Target)}
 	f.learn()
@@ -273,14 +278,10 @@ func (f *fencer) begin() {
 		}
 		o.begun = true
 		f.configure()
-		timeout, err := cib.ParseInterval(options.Property(f.n.con.state.Document, f.n.wall, "fencing-timeout"))
-		if err != nil {
-			timeout = 0
-		}
 		f.asked++
 		f.core.Start(fencing.Order{ID: id, Target: o.p.Target, Action: fencing.Action(o.p.FenceOp),
-			Timeout: time.Duration(timeout) * time.Millisecond, Delay: fenceDelay(&o.p), Own: strings.EqualFold(o.p.Target, f.n.cfg.Name),
-			Alone: f.n.votes.oneOfTwo(o.p.Target), Level: o.belied.Next, Dark: f.dark(o),
+			Timeout: f.timeout(), Delay: fenceDelay(&o.p), Own: strings.EqualFold(o.p.Target, f.n.cfg.Name),
+			Alone: !f.n.survivor.mayWaitOut(&o.p), Level: o.belied.Next, Dark: f.dark(o),
 			// The incarnation was drawn at random by who started this process.
 			Random: mix(uint64(f.n.cfg.Incarnation) + f.asked)}, f.n.now)
 	}
@@ -289,14 +290,18 @@ func (f *fencer) begin() {
 
 // configure tells the core the devices as they are now.
 func (f *fencer) configure() {
-	doc := f.n.con.state.Document
-	f.read(f.n.con.state) // rules may give other parameters by now
+	doc := f.n.FencingState().Document
+	f.read(f.n.FencingState()) // rules may give other parameters by now
 	banned := func(d *verify.FenceDevice) bool { return slices.Contains(d.Banned, f.n.cfg.Name) }
 	f.core.Configure(f.parsed(banned), verify.FenceTopology(doc), nodeAttribute(doc, f.n.wall))
 }
 
-// fenceDelay is the delay that the policy wants, such as priority-fencing-delay, in addition to that of the device.
+// fenceDelay is the delay that the policy wants, such as priority-fencing-delay, in addition to that of the device. A node
+// that has decided on a fencing by itself has waited for its turn, and the delays have chosen who goes first.
 func fenceDelay(p *command.Pending) time.Duration {
+	if p.ID.Term == 0 {
+		return -1
+	}
 	seconds, err := strconv.ParseInt(p.Attributes["CRM_meta_priority_fencing_delay"], 10, 32)
 	if err != nil {
 		return 0
@@ -316,9 +321,11 @@ func mix(x uint64) uint64 {
 func (f *fencer) tick() {
 	f.learn()
 	f.report()
+	f.expireQuery()
+	f.restorePower()
 	if f.n.member.Alone() {
 		for _, id := range slices.Sorted(maps.Keys(f.orders)) {
-			if o := f.orders[id]; !o.cancelled && !f.n.votes.ordered(o.p.ID) {
+			if o := f.orders[id]; !o.cancelled && !f.n.survivor.ordered(o.p.ID) {
 				f.cancel(id)
 				f.finish(o, fencing.Answer{Problems: []string{"this node lost its quorum before the end"}, Started: f.n.now, Ended: f.n.now})
 			}
@@ -333,22 +340,6 @@ func (f *fencer) tick() {
 	f.output()
 }
 
-// complete switches on again what an earlier process of this node has switched off for a reboot. With quorum this process is given
-// the order anew; without it the other node is needed for there to be one again.
-func (f *fencer) complete() {
-	for i := range f.n.con.state.Pending {
-		p := &f.n.con.state.Pending[i]
-		id := orderID(p)
-		if p.Task != "stonith" || p.Node != f.n.cfg.Name || p.FenceOp != string(fencing.Reboot) || !f.cut[id] || f.orders[id] != nil || f.learning() {
-			continue
-		}
-		delete(f.cut, id)
-		f.n.note(Warn, "a node that was switched off for a reboot is switched on again", "target", p.Target)
-		f.configure()
-		f.core.Start(fencing.Order{ID: id + "+", Target: p.Target, Action: fencing.On}, f.n.now)
-	}
-}
-
 func (f *fencer) nextTick() membership.Instant {
 	next := membership.Instant(1<<63 - 1)
 	if t, ok := f.core.NextTick(); ok {
@@ -358,6 +349,9 @@ func (f *fencer) nextTick() membership.Instant {
 		if !k.known {
 			next = min(next, max(k.until, f.n.now))
 		}
+	}
+	if f.query != nil {
+		next = min(next, f.query.until)
 	}
 	if until := f.unclear(); until != 0 {
 		next = min(next, until)
@@ -434,11 +428,14 @@ func (f *fencer) finished(r agents.Result) bool {
 			return true
 		}
 	}
-	f.n.votes.toldOff(&r)
+	if f.queried(&r) {
+		return true
+	}
 	// The runner keeps it, for this process or for one after it, until the order is settled.
 	if order := orderOf(r.ID); !slices.Contains(f.kept[order], r.ID) {
 		f.kept[order] = append(f.kept[order], r.ID)
 	}
+	f.attendRun(r.ID)
 	run, ok := f.runs[r.ID]
 	if !ok && strings.Contains(r.ID, ":"+string(fencing.Off)+":") && r.Status == agents.StatusDone && r.RC == agents.RCOK {
 		f.cut[orderOf(r.ID)] = true
@@ -506,6 +503,10 @@ func fenceResult(run *fencing.Run, r *agents.Result) fencing.Result {
 // finish reports what came of an order.
 func (f *fencer) finish(o *fenceOrder, a fencing.Answer) {
 	problems := slices.Concat(o.belied.Problems, a.Problems)
+	if a.OK && slices.Contains(a.Devices, watchdogID) && !f.n.survivor.hasWaitedOut(&o.p) {
+		a.OK, a.Devices = false, nil
+		problems = append(problems, "the watchdog of one of two voters proves nothing without a claim at the tie-breaker")
+	}
 	if a.OK && a.Action.Confirms() && len(a.Unverified) > 0 {
 		problems = append(problems, "not verified: "+strings.Join(a.Unverified, ",")+" cannot tell whether a node is off")
 	}
@@ -519,7 +520,7 @@ func (f *fencer) finish(o *fenceOrder, a fencing.Answer) {
 	f.n.note(level, "fencing ended", "target", o.p.Target, "action", o.p.FenceOp, "ok", a.OK, "late", a.Late, "devices", res.Device, "detail", detail,
 		"took", a.Ended.Sub(a.Started))
 	f.n.member.Finished(o.p.ID, res)
-	f.n.votes.fencingEnded(&o.p, a.OK, detail, o.running)
+	f.n.survivor.fencingEnded(&o.p, a.OK, detail, o.running)
 }
 
 // joinErrors puts problems into one text. What went wrong several times in a row is told once, with the number.
@@ -551,7 +552,7 @@ func (f *fencer) applied() {
 	f.learn()
 	for _, id := range slices.Sorted(maps.Keys(f.orders)) {
 		o := f.orders[id]
-		if !o.cancelled && !f.n.votes.ordered(o.p.ID) && !slices.ContainsFunc(f.n.con.state.Pending, func(p command.Pending) bool { return p.ID == o.p.ID }) {
+		if !o.cancelled && !f.n.survivor.ordered(o.p.ID) && !slices.ContainsFunc(f.n.con.state.Pending, func(p command.Pending) bool { return p.ID == o.p.ID }) {
 			f.cancel(id)
 		}
 	}

@@ -17,7 +17,7 @@ func primitive(id, params string) string {
 	return `<primitive id="` + id + `" class="stonith" type="fence_x"><instance_attributes id="` + id + `-a">` + params + `</instance_attributes></primitive>`
 }
 
-func pair(id, name, value string) string {
+func nvpair(id, name, value string) string {
 	return `<nvpair id="` + id + `" name="` + name + `" value="` + value + `"/>`
 }
 
@@ -33,7 +33,7 @@ func failing(_ string, req agents.Request) (agents.Result, time.Duration) {
 
 // A lost node is fenced by the first level that works, and its service starts elsewhere only then.
 func TestFencing_Levels(t *testing.T) {
-	h := newHarness(t, 3, "", primitive("bad", pair("b1", "pcmk_reboot_retries", "3"))+primitive("good1", "")+primitive("good2", "")+service,
+	h := newHarness(t, 3, "", primitive("bad", nvpair("b1", "pcmk_reboot_retries", "3"))+primitive("good1", "")+primitive("good2", "")+service,
 		`<fencing-level id="l1" index="1" target-pattern="n.*" devices="bad"/><fencing-level id="l2" index="2" target-pattern="n.*" devices="good1,good2"/>`)
 	h.fence = failing
 	h.run(30*time.Second, h.settled)
@@ -73,7 +73,7 @@ func TestFencing_Levels(t *testing.T) {
 
 // An attempt that fails is repeated, after a pause and from another node; the history has all of them.
 func TestFencing_Retries(t *testing.T) {
-	h := newHarness(t, 3, "", primitive("power", pair("p1", "pcmk_reboot_retries", "1")), "")
+	h := newHarness(t, 3, "", primitive("power", nvpair("p1", "pcmk_reboot_retries", "1")), "")
 	h.run(30*time.Second, h.settled)
 	var at []time.Duration
 	h.fence = func(string, agents.Request) (agents.Result, time.Duration) {
@@ -96,7 +96,7 @@ func TestFencing_Retries(t *testing.T) {
 
 // No device knows the target: that is said in the history, and tried again without haste.
 func TestFencing_NoDevice(t *testing.T) {
-	h := newHarness(t, 3, pair("o1", "fencing-max-attempts", "3"), primitive("power", pair("p1", "pcmk_host_list", "n9")), "")
+	h := newHarness(t, 3, nvpair("o1", "fencing-max-attempts", "3"), primitive("power", nvpair("p1", "pcmk_host_list", "n9")), "")
 	h.run(30*time.Second, h.settled)
 	victim := h.follower()
 	victim.dead = true
@@ -139,7 +139,7 @@ func TestFencing_ExecutorLost(t *testing.T) {
 
 // A node that lost its quorum begins no further device; the cluster goes on by another node.
 func TestFencing_Alone(t *testing.T) {
-	h := newHarness(t, 3, "", primitive("bad", pair("b1", "pcmk_reboot_retries", "1"))+primitive("good", ""),
+	h := newHarness(t, 3, "", primitive("bad", nvpair("b1", "pcmk_reboot_retries", "1"))+primitive("good", ""),
 		`<fencing-level id="l1" index="1" target-pattern="n.*" devices="bad"/><fencing-level id="l2" index="2" target-pattern="n.*" devices="good"/>`)
 	h.run(30*time.Second, h.settled)
 	h.fence = func(_ string, req agents.Request) (agents.Result, time.Duration) {
@@ -242,7 +242,7 @@ func TestFencing_Disabled(t *testing.T) {
 
 // Delays: that of the device, and the one by priority from the policy.
 func TestFencing_Delay(t *testing.T) {
-	h := newHarness(t, 3, "", primitive("power", pair("p1", "pcmk_delay_base", "3s")+pair("p2", "pcmk_delay_max", "5s")), "")
+	h := newHarness(t, 3, "", primitive("power", nvpair("p1", "pcmk_delay_base", "3s")+nvpair("p2", "pcmk_delay_max", "5s")), "")
 	h.run(30*time.Second, h.settled)
 	victim := h.follower()
 	victim.dead = true
@@ -253,7 +253,7 @@ func TestFencing_Delay(t *testing.T) {
 	if d := h.now - from; d < 3*time.Second || d > 5*time.Second+10*hop {
 		t.Errorf("fenced after %v, want 3 s to 5 s", d)
 	}
-	if d := fenceDelay(&command.Pending{Attributes: map[string]string{"CRM_meta_priority_fencing_delay": "15"}}); d != 15*time.Second {
+	if d := fenceDelay(&command.Pending{ID: command.ActionID{Term: 1}, Attributes: map[string]string{"CRM_meta_priority_fencing_delay": "15"}}); d != 15*time.Second {
 		t.Errorf("fenceDelay() = %v", d)
 	}
 }
@@ -542,7 +542,7 @@ func TestFencing_TwoNodesOnce(t *testing.T) {
 // other one runs on. Where the fencing fails, it does what no-quorum-policy says.
 func TestFencing_TwoNodesSlowly(t *testing.T) {
 	for _, rc := range []agents.ExitCode{agents.RCOK, agents.RCGeneric} {
-		h := newHarness(t, 2, "", primitive("power", pair("p1", "pcmk_reboot_retries", "1")), "")
+		h := newHarness(t, 2, "", primitive("power", nvpair("p1", "pcmk_reboot_retries", "1")), "")
 		h.run(30*time.Second, h.settled)
 		p, victim := h.leader(), h.follower()
 		h.fence = func(string, agents.Request) (agents.Result, time.Duration) {
@@ -608,7 +608,7 @@ func TestFencing_SilentBeforeOn(t *testing.T) {
 // One of two nodes cannot record its fencing of the other one before that has succeeded. It tells of it meanwhile, and then the history
 // has the last failure, too.
 func TestFencing_TwoNodesUnrecorded(t *testing.T) {
-	h := newHarness(t, 2, "", primitive("power", pair("p1", "pcmk_reboot_retries", "1")), "")
+	h := newHarness(t, 2, "", primitive("power", nvpair("p1", "pcmk_reboot_retries", "1")), "")
 	h.run(30*time.Second, h.settled)
 	p, victim := h.leader(), h.follower()
 	answers := []agents.Result{{RC: agents.RCGeneric, Reason: "no route"}, {RC: agents.RCGeneric, Reason: "wrong password"}, {}}

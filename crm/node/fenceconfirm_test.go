@@ -55,7 +55,7 @@ func TestFencing_RestartIsNotOff(t *testing.T) {
 
 // A machine that was paused for longer than the others wait for its watchdog resets itself as soon as it learns of that.
 func TestFencing_ResumedAfterWatchdogTime(t *testing.T) {
-	h := newHarness(t, 3, pair("w", "fencing-watchdog-timeout", "-1"), service, "")
+	h := newHarness(t, 3, nvpair("w", "fencing-watchdog-timeout", "-1"), service, "")
 	for _, p := range h.nodes {
 		p.n.cfg.Watchdog = 5 * time.Second
 		p.n.WatchdogArmed(h.clock())
@@ -75,7 +75,7 @@ func TestFencing_ResumedAfterWatchdogTime(t *testing.T) {
 // Exit code 2 says "the plug is off" only as the answer to a status. The agents' library also ends with it for wrong arguments.
 func TestFencing_ExitCode2(t *testing.T) {
 	for _, action := range []string{"reboot", "off"} {
-		h := newHarness(t, 3, pair("a", "stonith-action", action), primitive("power", "")+service, "")
+		h := newHarness(t, 3, nvpair("a", "stonith-action", action), primitive("power", "")+service, "")
 		h.run(30*time.Second, h.settled)
 		h.fence = func(string, agents.Request) (agents.Result, time.Duration) { return agents.Result{RC: 2}, hop }
 		h.follower().dead = true

@@ -47,7 +47,7 @@ func (f *fencer) delaysJoin(name string, process uint64) bool {
 	case pendingFencing(s, p.Node) != nil:
 		return false // the executor may be waiting to join as well, and then no answer comes
 	case f.n.votes.oneOfTwo(name):
-		return false // joining cancels the order, whose answer must not pass for that of a later one; see votes.excludes
+		return false // joining cancels the order, whose answer must not pass for that of a later one; see survivor.excludes
 	}
 	return f.switches(name)
 }
@@ -72,40 +72,4 @@ func (m *members) fencingsApplied(outcomes []command.Outcome) {
 			}
 		}
 	}
-}
-
-// excludes reports whether the other one of two voters counts as absent although it may be heard: it has booted while
-// this node fences it. That lasts until the fencing has failed or this node is the only voter. None of its raft messages
-// is taken meanwhile, so it cannot catch up, and therefore cannot lead, fence or start anything.
-func (v *votes) excludes(id membership.RaftID) bool {
-	if v.fenced[id].excluded {
-		return v.taking || v.missesNothing()
-	}
-	if !v.order.isolates(id) {
-		return false
-	}
-	boot := v.n.fences.peer(v.n.nameOf(id)).Boot
-	return boot != "" && boot != v.order.boot
-}
-
-// isolates reports whether the order is under way against the voter, which has had no part in raft since it began.
-func (o *order) isolates(id membership.RaftID) bool {
-	return o != nil && o.target == id && o.boot != ""
-}
-
-// takesMessage reports whether a raft message of a member is to be taken, and notes that it was. While the target of
-// an order is lost, its messages wait for a heartbeat to say which boot they come from.
-func (v *votes) takesMessage(from membership.RaftID) bool {
-	isolated := v.order.isolates(from)
-	if v.excludes(from) || isolated && v.n.mem.core.State(v.n.mem.nodeID(from)) == membership.Lost {
-		return false
-	}
-	if isolated {
-		v.order.boot = ""
-	}
-	if v.fenced[from].excluded {
-		delete(v.fenced, from)
-		v.update()
-	}
-	return true
 }

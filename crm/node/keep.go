@@ -5,24 +5,56 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/cib/options"
-	"github.com/quorate/quorate/crm/store/command"
+	"github.com/quorate/quorate/crm/node/pair"
 	"github.com/quorate/quorate/crm/verify"
 	"github.com/quorate/quorate/fencing"
 	"github.com/quorate/quorate/membership"
 )
 
-// keeping decides whether one of two voters keeps its services while it cannot fence the other one, as when that has
-// lost its power together with its management board. The other one goes on alone only after it has fenced this node.
-// Where that means switching this machine off, stopping the services here protects nothing and is the whole outage.
+// keeping decides how long the services of one of two voters run on when it has lost the other. That one continues alone
+// only after it has fenced this node. Where that ends this machine, stopping the services here protects nothing and is
+// the whole outage, so they are kept whatever no-quorum-policy says. The rest is held only while the two settle who continues.
 type keeping struct {
 	// allowed is what keepAllowed has answered at the time judged, for the configuration of that revision.
 	allowed  bool
 	revision uint64
 	judged   membership.Instant
+
+	contact membership.Instant // of the other one's last message while there was a leader
+	held    membership.Instant // see holdServices
 }
 
-// keepJudged is how long an answer of keepAllowed is used: rules and the agents' metadata may change it.
-const keepJudged = time.Second
+const (
+	// keepJudged is how long an answer of keepAllowed is used: rules and the agents' metadata may change it.
+	keepJudged = time.Second
+	// searchTime is how much earlier than timing.Limits.Hold a new process begins to stop its services: it has to find its services first.
+	searchTime = 2 * time.Second
+	// reunion is the time for an election when the other one is back before its fencing has ended.
+	reunion = time.Second
+)
+
+// holdServices returns until when all services run on without a leader, as things are now.
+func (n *Node) holdServices(leaderHeard bool) membership.Instant {
+	k, s := &n.keep, &n.survivor
+	limit := k.contact.Add(n.mem.limits.Hold)
+	if k.contact == 0 {
+		limit = limit.Add(-searchTime)
+	}
+	switch state := s.machine.State(); {
+	case leaderHeard:
+		k.held, k.contact = 0, n.mem.part.said[n.votes.partner()]
+	case state == pair.Surviving, n.votes.partner() == 0: // it has won, and is about to lead
+	case state == pair.Starting, s.machine.Failed(), n.leaving && state != pair.Together:
+		k.held = min(k.held, limit)
+	case state == pair.Fencing:
+		k.held = n.now.Add(n.mem.quorum)
+	case n.now < limit: // it is not this node's turn yet, or the other one is heard and may come back to the log
+		k.held = limit
+	default:
+		k.held = min(k.held, n.now.Add(reunion))
+	}
+	return k.held
+}
 
 // keepServices renews the member's permission to keep its services. The permission outlasts its reason by the quorum
 // timeout, which is the time for the election when the other voter is back.
@@ -31,12 +63,12 @@ func (n *Node) keepServices(leaderHeard bool) {
 		n.member.KeepFenced(0)
 		return
 	}
-	if !n.votes.cannotBeOutvoted() {
+	if !n.cannotBeOutvoted() {
 		return
 	}
 	k := &n.keep
 	if k.judged == 0 || k.revision != n.con.state.Revision || n.now >= k.judged.Add(keepJudged) {
-		*k = keeping{allowed: n.keepAllowed(), revision: n.con.state.Revision, judged: n.now}
+		k.allowed, k.revision, k.judged = n.keepAllowed(), n.con.state.Revision, n.now
 	}
 	if k.allowed {
 		n.member.KeepFenced(time.Duration(n.now.Add(n.mem.quorum)))
@@ -45,45 +77,29 @@ func (n *Node) keepServices(leaderHeard bool) {
 
 // cannotBeOutvoted reports whether nothing can have been committed without this node unless it was fenced: it is one
 // of two voters and misses nothing, or is about to lead as the only one.
-func (v *votes) cannotBeOutvoted() bool {
-	self := slices.Index(v.conf.Voters, v.n.cfg.RaftID)
-	switch {
-	case self < 0 || len(v.conf.Outgoing) > 0:
-		return false
-	case v.taking || v.outlived != "":
+func (n *Node) cannotBeOutvoted() bool {
+	other := n.votes.partner()
+	if n.survivor.outlived != "" || n.survivor.taking && other != 0 {
 		return true
-	case len(v.conf.Voters) != 2:
-		return false
 	}
 	// One that says it leads while this node does not follow has gone on all the same, by the word of an administrator
 	// or of a device that lied.
-	return v.missesNothing() && !v.n.mem.leads(v.conf.Voters[1-self])
+	return other != 0 && n.votes.missesNothing() && !n.mem.leads(other)
 }
 
-// keepAllowed reports whether the administrator has left the choice open, and every way to fence this node cuts its
-// power. A watchdog, a message on a shared disk and the loss of a fabric all leave services running for a while or
-// for good.
+// keepAllowed reports whether every way to fence this node ends its machine. A fabric device leaves services running.
 func (n *Node) keepAllowed() bool {
-	doc := n.con.state.Document
-	_, explicit := options.At(doc, n.wall).Properties().Get("no-quorum-policy")
-	_, watchdogs := command.WatchdogTimeout(doc)
-	if explicit || watchdogs || n.cfg.SharedDisk || !options.Enabled(doc, n.wall, "fencing-enabled") {
-		return false
+	if !options.Enabled(n.con.state.Document, n.wall, "fencing-enabled") {
+		return true
 	}
 	f := &n.fences
-	f.refresh(n.con.state)
-	power := f.parsed(func(d *verify.FenceDevice) bool {
+	f.refresh(n.FencingState())
+	known := f.parsed(func(d *verify.FenceDevice) bool {
 		kind := f.kind(d.Agent.Type)
-		return command.ByDisk(d.Agent.Type) || kind == nil || !kind.known
+		return kind == nil || !kind.known
 	})
-	cutsPower := func(id string) bool {
-		return slices.ContainsFunc(power, func(d fencing.Device) bool { return d.ID == id && !d.Fabric && !d.Unfences })
+	ends := func(id string) bool {
+		return slices.ContainsFunc(known, func(d fencing.Device) bool { return d.ID == id && !d.Fabric && !d.Unfences })
 	}
-	levels := f.levels(n.cfg.Name, f.parsed(nil))
-	for _, level := range levels {
-		if !slices.ContainsFunc(level, cutsPower) {
-			return false
-		}
-	}
-	return len(levels) > 0
+	return !slices.ContainsFunc(f.levels(n.cfg.Name, f.parsed(nil)), func(level []string) bool { return !slices.ContainsFunc(level, ends) })
 }

@@ -225,7 +225,7 @@ func (m *members) local() {
 	role := m.n.con.role
 	quorate := role.Leader != 0
 	if role.State == replica.Leader {
-		quorate = m.n.votes.majority() // raft itself finds out only after its election timeout
+		quorate = m.n.votes.majority() && !m.n.survivor.unconfirmed() // raft itself finds out only after its election timeout
 	}
 	m.core.SetLocal(membership.Local{Leader: m.nodeID(role.Leader), Quorate: quorate, Applied: m.n.con.rep.Applied(), Stalled: m.n.stalled()}, m.n.now)
 }
@@ -278,7 +278,7 @@ func (m *members) events() (changed bool) {
 		}
 	}
 	if changed {
-		m.n.votes.unheard()
+		m.n.survivor.dropStaleProofs()
 		m.n.votes.update()
 	}
 	return changed

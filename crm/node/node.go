@@ -35,6 +35,7 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"
+	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 // Config of a Node.
@@ -110,6 +111,9 @@ type Output struct {
 	Remote        []remote.Command
 	RemoteQueries []RemoteQuery
 
+	// Claims go to the tie-breaker of the newest state. Each gets exactly one answer, by ClaimAnswered.
+	Claims []tiebreak.Request
+
 	Start  []agents.Request
 	Cancel []string
 	Ack    []string // runs whose results are recorded, or of no use to anybody: the runner may forget them
@@ -180,17 +184,20 @@ type Node struct {
 
 	learners idleLearners
 
-	leader *controller.Leader // nil while this node does not lead
-	damped attribute.Timers   // while this node leads
-	member *controller.Member
-	exec   *executor.Core
-	fences fencer
-	self   selfFence
-	own    ownAttributes
-	keep   keeping
-	runner runnerWatch
-	leases ticketLeases
-	relay  *remote.Relay
+	leader     *controller.Leader // nil while this node does not lead
+	damped     attribute.Timers   // while this node leads
+	member     *controller.Member
+	exec       *executor.Core
+	fences     fencer
+	self       selfFence
+	own        ownAttributes
+	keep       keeping
+	survivor   survivor
+	agreement  agreement
+	correction *correction // nil = none waits
+	runner     runnerWatch
+	leases     ticketLeases
+	relay      *remote.Relay
 
 	now  membership.Instant
 	wall time.Time
@@ -274,6 +281,8 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 	if err := n.mem.init(n); err != nil {
 		return nil, err
 	}
+	n.survivor.init(n)
+	n.agreement.n = n
 	n.votes.init(n)
 	n.fences.init(n)
 	n.self.init(n)
@@ -343,7 +352,7 @@ func (n *Node) NextTick() membership.Instant {
 		next = min(next, t)
 	}
 	next = min(next, n.mem.nextTick(), n.fences.nextTick(), n.votes.nextTick(), n.self.nextTick(), n.nextExam())
-	next = min(next, n.own.nextTick(), n.runner.nextTick(), n.relay.NextTick())
+	next = min(next, n.own.nextTick(), n.runner.nextTick(), n.survivor.nextTick(), n.relay.NextTick())
 	if n.free() || !n.member.Alone() { // else it waits for the answer
 		next = min(next, membership.Instant(n.member.Deadline()))
 	}
@@ -362,7 +371,7 @@ func (n *Node) NextTick() membership.Instant {
 	if t, ok := n.con.nextAsk(); ok {
 		next = min(next, t)
 	}
-	leads := n.leader != nil && n.votes.majority() && !n.votes.untold()
+	leads := n.decides()
 	if leads {
 		at, holds := n.leases.nextTick()
 		next, leads = min(next, at), !holds
@@ -391,7 +400,8 @@ func (n *Node) Decided(now membership.Instant, wall time.Time, a *controller.Ans
 	n.question = 0
 	// Whose question it was may not be there any more.
 	n.member.Decided(a, wall)
-	n.votes.decided(a)
+	n.survivor.decided(a)
+	n.agreement.decided(a)
 	if n.leader != nil {
 		n.leader.Decided(a, time.Duration(now))
 		n.out.Decisions = append(n.out.Decisions, n.leader.Records()...)
@@ -452,7 +462,7 @@ func (n *Node) Ready() Output {
 // HasReady reports whether Ready has something to give.
 func (n *Node) HasReady() bool {
 	return n.con.rep.HasReady() || n.exec.HasReady() || n.out.Err != nil || len(n.out.Messages)+len(n.out.Start)+len(n.out.Cancel)+len(n.out.Replies)+
-		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.PeerNotices)+len(n.out.Remote)+len(n.out.RemoteQueries)+len(n.out.Ack)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
+		len(n.out.Decisions)+len(n.out.ByHand)+len(n.out.Alerts)+len(n.out.Notes)+len(n.out.Heartbeats)+len(n.out.Renew)+len(n.out.Lost)+len(n.out.Routes)+len(n.out.PeerNotices)+len(n.out.Remote)+len(n.out.RemoteQueries)+len(n.out.Ack)+len(n.out.Claims)+len(n.taken) > 0 || n.out.Save != nil || n.out.Question != nil || n.out.Left || n.out.FeedUntil != 0 ||
 		n.mem.core.HasReady() || n.learnersReady() || n.out.BacklogChanged || n.out.PingRunner || n.out.Disarm
 }
 
@@ -489,11 +499,12 @@ func (n *Node) goodbye() {
 func (n *Node) work() {
 	n.con.refresh(n.now, nil)
 	n.retry()
+	n.survivor.work()
 	heard := n.leaderHeard()
 	if heard {
 		n.member.LeaderHeard(time.Duration(n.now))
 	}
-	n.member.Hold(time.Duration(max(n.votes.holdServices(heard), n.holdForElection(heard))))
+	n.member.Hold(time.Duration(max(n.holdServices(heard), n.holdForElection(heard))))
 	n.keepServices(heard)
 	// Raft may know a leader over its streams that membership does not hear: the others are about to fence this
 	// node then, so it begins nothing for them.
@@ -535,10 +546,9 @@ func (n *Node) work() {
 	n.sendReports()
 	n.recordLineage()
 	n.raiseTwinAlarm()
-	n.votes.act()
 	// A leader that cannot hear a majority calls nobody lost: it is the one that is cut off, or starved, and
 	// is deposed if that lasts.
-	if n.leader != nil && n.votes.majority() && !n.votes.untold() && !n.leases.revoke() {
+	if n.decides() && !n.leases.revoke() {
 		n.leader.SetView(n.mem.view())
 		n.leader.Tick(time.Duration(n.now), n.wall, n.free() && n.fences.unclear() == 0)
 		n.ask(n.leader.Question())
@@ -552,6 +562,11 @@ func (n *Node) work() {
 			n.raftMembers()
 		}
 	}
+	if n.leader != nil && n.survivor.unconfirmed() {
+		n.raftMembers() // members cannot follow before raft knows them
+	}
+	n.agreement.work()
+	n.proposeCorrection()
 	n.sendResults()
 	if n.leaving && (n.member.Quiet() && n.self.mayDisarm() || n.con.state.ClusterID == "") {
 		n.goodbye() // without quorum nobody can let it go; without a document it was never given anything to run
@@ -559,6 +574,11 @@ func (n *Node) work() {
 	if n.released() && n.votes.mayGo() {
 		n.goodbye()
 	}
+}
+
+// decides reports whether this node is a leader that may decide now.
+func (n *Node) decides() bool {
+	return n.leader != nil && n.votes.majority() && !n.survivor.untold() && !n.survivor.unconfirmed()
 }
 
 // writeDamped proposes, as the leader, that attributes whose dampening has ended are written.
@@ -579,7 +599,7 @@ func (n *Node) leaderHeard() bool {
 	case n.stalled():
 		return false // nothing that a leader says reaches the log here
 	case n.con.role.State == replica.Leader:
-		return n.con.role.Acting && n.votes.majority() && n.mem.followed(n.mem.limits.MemberSilent)
+		return n.con.role.Acting && !n.survivor.unconfirmed() && n.votes.majority() && n.mem.followed(n.mem.limits.MemberSilent)
 	case n.con.role.Leader == 0:
 		return false
 	}

@@ -19,6 +19,9 @@ func (n *Node) Adopt(now membership.Instant, runs []executor.Running) {
 		key, ok := executor.KeyOf(r.ID)
 		return ok && key.Transition >= ownRuns && (r.Operation == agents.OpStop || r.Operation == agents.OpDemote)
 	})
+	for i := range runs {
+		n.fences.attendRun(runs[i].ID)
+	}
 	// A fencing that an earlier process began is none of the executor's runs, and keeps no device busy.
 	n.exec.Adopt(now, slices.DeleteFunc(slices.Clone(runs), func(r executor.Running) bool { return isFenceRun(r.ID) }))
 }
@@ -49,7 +52,7 @@ func (n *Node) sendResults() {
 			n.resendAt = n.now.Add(resendAfter + 2*n.con.rep.Exchange())
 		}
 	}
-	if n.con.role.Leader == 0 || n.votes.outlived != "" || n.gathers() || n.own.holdsResults() {
+	if n.con.role.Leader == 0 || n.survivor.outlived != "" || n.gathers() || n.own.holdsResults() {
 		return
 	}
 	list := n.member.Results()

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/crm/api"
+	"github.com/quorate/quorate/crm/node/pair"
+	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/store/replica"
 	"github.com/quorate/quorate/membership"
 	"github.com/quorate/quorate/membership/quorum"
@@ -20,7 +22,7 @@ func (n *Node) StoppedAlone() []string { return n.member.StoppedAlone() }
 
 // OwnFencings lists the fencings that this node has decided on by itself and that the state does not have yet, newest first.
 func (n *Node) OwnFencings() (list []api.OwnFencing) {
-	if o := n.votes.order; o != nil && o.pending != nil {
+	if o := n.survivor.order; o != nil && o.pending != nil {
 		list = append(list, api.OwnFencing{Target: o.pending.Target, Action: o.pending.FenceOp, By: n.cfg.Name})
 	}
 	for _, r := range slices.Backward(n.member.UntoldResults()) {
@@ -50,17 +52,26 @@ func (n *Node) Waits() string {
 		}
 		return "what is stored here is an older copy of this node: it takes no part in votes until it has caught up with a leader"
 	}
+	if names := strings.Join(n.DivergedMembers(), " "); n.survivor.unconfirmed() && names != "" {
+		return fmt.Sprintf("%s has continued with another history, so this node starts nothing; to keep that side, run there: crm cluster remove %s", names, n.cfg.Name)
+	}
+	if s := &n.survivor; s.contends() {
+		return s.waits()
+	}
+	if names := strings.Join(v.away(), " "); n.survivor.unconfirmed() && names != "" {
+		return fmt.Sprintf("waiting for %s (wait-for-all: this node ran alone and has booted since, so the cluster may have been recovered without it); %s", names, recoverAdvice+names)
+	}
 	if n.electing() {
 		return "a majority of the voters is electing a leader; resources keep running meanwhile"
 	}
 	if d.Reason == quorum.Majority {
 		return "there is a majority of the voters, and no leader yet; if that lasts, \"crm status\" on the voters says what they wait for"
 	}
-	if v.taking || d.Reason == quorum.Survivor && len(v.conf.Voters) == 2 {
+	if n.survivor.taking {
 		return "this node is taking over as the only voter"
 	}
 	away := strings.Join(v.away(), " ")
-	advice := "when you have seen for yourself that the missing nodes are off for good: crm cluster recover " + away
+	advice := recoverAdvice + away
 	switch {
 	case !slices.Contains(v.conf.Voters, n.cfg.RaftID):
 		return fmt.Sprintf("this node does not vote and hears no leader: it waits for %s; %s", away, advice)
@@ -68,20 +79,46 @@ func (n *Node) Waits() string {
 		return fmt.Sprintf("waiting for %s (the voters were being changed, and this node does not know whether they were: the others may have gone on without it); %s", away, advice)
 	case d.Reason == quorum.Waiting:
 		return fmt.Sprintf("waiting for %s (wait-for-all: this node has not been together with it since it started, so its state may be old); %s", away, advice)
-	case d.Reason == quorum.Split && v.trouble != "" && n.member.Keeps(time.Duration(n.now)):
-		return fmt.Sprintf("waiting for fencing of %s, which failed and is tried again: %s; this node keeps its services meanwhile and starts nothing; %s", away, v.trouble, advice)
-	case d.Reason == quorum.Split && v.trouble != "":
-		return fmt.Sprintf("waiting for fencing of %s, which failed and is tried again: %s; %s", away, v.trouble, advice)
-	case d.Reason == quorum.Split && v.order != nil && v.order.pending != nil:
-		return fmt.Sprintf("waiting for fencing of %s (%s)", away, v.order.pending.FenceOp)
-	case d.Reason == quorum.Split && v.order != nil:
-		return fmt.Sprintf("waiting to fence %s, in %v", away, v.order.at.Sub(n.now).Round(time.Second))
 	}
 	return fmt.Sprintf("%s (%d of %d, %d are needed): waiting for %s; %s", d.Reason, d.Votes, d.Voters, d.Needed, away, advice)
 }
 
-// away names the voters that are not there.
+// recoverAdvice is followed by the names of the missing nodes.
+const recoverAdvice = "when you have seen for yourself that the missing nodes are off for good: crm cluster recover "
+
+// waits says what a node waits for that tries to continue without its peer.
+func (s *survivor) waits() string {
+	n := s.n
+	name := n.nameOf(s.target)
+	advice := "; " + recoverAdvice + strings.Join(n.votes.away(), " ")
+	if n.member.Keeps(time.Duration(n.now)) {
+		advice = "; this node keeps its services meanwhile and starts nothing" + advice
+	}
+	at, due := s.machine.TurnAt(s.facts)
+	switch state := s.machine.State(); {
+	case state == pair.Surviving:
+		return "this node is taking over as the only voter"
+	case state == pair.Outvoted:
+		return fmt.Sprintf("%s has won at the tie-breaker, and this node waits to be fenced%s", name, advice)
+	case state == pair.Claiming && s.trouble != "":
+		return fmt.Sprintf("waiting for the tie-breaker before %s is fenced: %s%s", name, s.trouble, advice)
+	case state == pair.Waiting && !s.machine.DevicesAnswer():
+		return fmt.Sprintf("waiting for fencing of %s, whose fence device does not answer: %s%s", name, s.trouble, advice)
+	case s.machine.Failed():
+		return fmt.Sprintf("waiting for fencing of %s, which failed and is tried again: %s%s", name, s.trouble, advice)
+	case s.order != nil && s.order.pending != nil:
+		return fmt.Sprintf("waiting for fencing of %s (%s)", name, s.order.pending.FenceOp)
+	case state == pair.Waiting && due && at > n.now:
+		return fmt.Sprintf("waiting to fence %s, in %v: it may be fencing this node%s", name, at.Sub(n.now).Round(time.Second), advice)
+	}
+	return "waiting to fence " + name
+}
+
+// away names the voters that are not there, or the members that the only voter waits for after a boot.
 func (v *votes) away() (names []string) {
+	for _, id := range v.n.survivor.unheardSinceBoot() {
+		names = append(names, v.n.nameOf(id))
+	}
 	for _, id := range v.conf.Voters {
 		if id != v.n.cfg.RaftID && !v.n.mem.hears(id) {
 			names = append(names, v.n.nameOf(id))
@@ -118,26 +155,38 @@ func (n *Node) Recover(now membership.Instant, wall time.Time, dead []string, ac
 	if err := v.mayRecover(dead); err != nil {
 		return false, err
 	}
-	gone := len(v.away())
-	remove = !v.missesNothing() || gone >= quorum.Needed(len(v.conf.Voters))
+	remove = v.mustRemove()
 	how := "this node continues as the only voter on an administrator's confirmation"
-	if v.majority() {
+	if n.survivor.unconfirmed() {
+		remove = len(n.DivergedMembers()) > 0
+	} else if v.majority() {
 		var ids []membership.RaftID
 		for _, name := range dead {
 			ids = append(ids, membership.RaftID(n.con.state.Member(name).RaftID))
 		}
 		how, remove, err = "older copies continue on an administrator's confirmation", true, n.con.rep.Waive(now, ids)
 	} else if err = n.con.rep.Survive(now); err == nil {
-		v.taking = true
+		n.survivor.taking = true
 	}
 	if err != nil {
 		return false, err
 	}
+	n.survivor.confirmed = true
 	for _, name := range dead {
 		n.member.ConfirmDown(name, actor, wall)
 	}
 	n.note(Warn, how, "actor", actor, "off", strings.Join(dead, " "))
 	return remove, nil
+}
+
+// mustRemove reports whether the voters that are offline could continue with what they have stored. The other one of
+// two members cannot: after a boot it waits for this node, even if it ran alone before.
+func (v *votes) mustRemove() bool {
+	s := v.n.con.state
+	if older, _ := v.n.con.rep.Missing(); !older && v.partner() != 0 && len(knownOf(s)) == 2 && s.Feature >= command.Level5 {
+		return false
+	}
+	return !v.missesNothing() || len(v.away()) >= quorum.Needed(len(v.conf.Voters))
 }
 
 // mayRecover says what keeps this node from going on without the named members.
@@ -147,7 +196,7 @@ func (v *votes) mayRecover(dead []string) error {
 	if n.leaderHeard() {
 		return fmt.Errorf("there is a majority of the voters: nothing is to be recovered")
 	}
-	if v.majority() && !older {
+	if v.majority() && !older && !n.survivor.unconfirmed() {
 		return fmt.Errorf("there is a majority of the voters: nothing is to be recovered here; if one of them says that it is an older copy, recover there")
 	}
 	for _, name := range dead {

@@ -23,7 +23,7 @@ func (n *Node) Raft(now membership.Instant, wall time.Time, m *raftpb.Message) e
 	if err := n.checkLineage(m); err != nil {
 		return err
 	}
-	if !n.votes.takesMessage(membership.RaftID(m.GetFrom())) {
+	if !n.survivor.takesMessage(membership.RaftID(m.GetFrom())) {
 		return nil
 	}
 	if m.GetType() == msgReport {
@@ -36,6 +36,7 @@ func (n *Node) Raft(now membership.Instant, wall time.Time, m *raftpb.Message) e
 	err := n.con.rep.Step(now, m)
 	if err == nil {
 		n.mem.part.spoke(membership.RaftID(m.GetFrom()), now)
+		n.survivor.noteFollower(m)
 	}
 	return err
 }
@@ -79,38 +80,49 @@ func (n *Node) Saved(now membership.Instant, wall time.Time) error {
 	n.self.save(false)
 	n.health.saved(now)
 	err := n.con.rep.Saved(now)
-	n.votes.saved()
+	n.survivor.saved()
 	return err
 }
 
 // Propose hands in an entry from a client; the answer comes in Output.Replies.
 func (n *Node) Propose(now membership.Instant, wall time.Time, e *command.Entry) (replica.RequestID, error) {
 	n.at(now, wall)
-	if err := n.con.state.CheckLevel(e); err != nil {
-		return replica.RequestID{}, err
+	if n.survivor.unconfirmed() {
+		return replica.RequestID{}, replica.ErrNoLeader
 	}
-	if err := n.con.state.CheckLinks(e); err != nil {
+	if err := n.check(e); err != nil {
 		return replica.RequestID{}, err
-	}
-	if err := n.con.state.CheckRemoval(e); err != nil {
-		return replica.RequestID{}, err
-	}
-	if err := n.con.state.CheckNetwork(e, n.votes.names()); err != nil {
-		return replica.RequestID{}, err
-	}
-	if err := n.con.state.CheckReaddressing(e); err != nil {
-		return replica.RequestID{}, err
-	}
-	if err := n.mem.checkTimings(e); err != nil {
-		return replica.RequestID{}, err
-	}
-	if e.Config != nil {
-		if err := verify.CheckChanges(n.con.state.Document, e.Config.Changes, n.con.state.Feature >= command.Level4); err != nil {
-			return replica.RequestID{}, err
-		}
 	}
 	e.Time = wallMS(wall)
 	return n.con.propose(now, e)
+}
+
+// check returns why a client's entry is not to be proposed.
+func (n *Node) check(e *command.Entry) error {
+	if err := n.con.state.CheckLevel(e); err != nil {
+		return err
+	}
+	if err := n.con.state.CheckLinks(e); err != nil {
+		return err
+	}
+	if err := n.con.state.CheckRemoval(e); err != nil {
+		return err
+	}
+	if err := n.con.state.CheckNetwork(e, n.votes.names()); err != nil {
+		return err
+	}
+	if err := n.con.state.CheckReaddressing(e); err != nil {
+		return err
+	}
+	if err := n.mem.checkTimings(e); err != nil {
+		return err
+	}
+	if e.Config != nil {
+		if err := verify.CheckChanges(n.con.state.Document, e.Config.Changes, n.con.state.Feature >= command.Level4); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Read asks for a point from which this node's state is not older than the leader's was; the answer comes
@@ -118,6 +130,9 @@ func (n *Node) Propose(now membership.Instant, wall time.Time, e *command.Entry)
 func (n *Node) Read(now membership.Instant, wall time.Time) (replica.RequestID, error) {
 	n.at(now, wall)
 	id := n.con.id()
+	if n.survivor.unconfirmed() {
+		return id, replica.ErrNoLeader
+	}
 	return id, n.con.rep.Read(now, id)
 }
 
@@ -269,7 +284,7 @@ func (n *Node) role(r *replica.Role) {
 	}
 	switch {
 	case r.Acting && (n.leader == nil || r.Term != was.Term):
-		n.votes.leads()
+		n.survivor.leads()
 		n.leader = controller.NewLeader(controller.LeaderConfig{Node: n.cfg.Name, Fencer: n.fences.choose},
 			r.Term, time.Duration(n.now))
 		n.leader.Applied(n.con.state, nil)
@@ -298,7 +313,7 @@ func (n *Node) raftMembers() {
 		return
 	}
 	change, reason := n.votes.change()
-	if change.ID == 0 {
+	if change.ID == 0 || change.Kind == replica.AddVoter && change.ID != n.cfg.RaftID && n.survivor.unconfirmed() {
 		// What is worth a change soon follows on another one, as a learner that catches up does.
 		pause := lookAgain
 		if n.votes.lookAt != 0 && n.votes.looked == n.mem.core.Changes() {

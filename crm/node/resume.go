@@ -2,10 +2,8 @@ package node
 
 import (
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/crm/node/timing"
-	"github.com/quorate/quorate/membership"
 )
 
 // One of two voters that starts alone waits: the other one may have fenced it, or heard its goodbye, and gone on. Neither has happened to a
@@ -25,14 +23,4 @@ func (n *Node) Resumable() bool {
 func (v *votes) resumes() bool {
 	n := v.n
 	return n.cfg.Resumes && !n.cfg.Replica.Doubted && n.con.state.Index <= n.replayTo && slices.Contains(n.con.rep.Members().Voters, n.cfg.RaftID)
-}
-
-// lastInLine is how long a process that has known no leader waits before it fences the other voter, unless that one is off. It cannot tell
-// who has the head start, so the other one gets the time for its own and for its fencing. If both are new, the lower number goes first.
-func (v *votes) lastInLine(other membership.RaftID) time.Duration {
-	turns := time.Duration(2)
-	if other < v.n.cfg.RaftID {
-		turns++
-	}
-	return membership.Patience + turns*v.n.fences.headStart(v.trouble == "")
 }

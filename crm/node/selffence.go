@@ -108,11 +108,11 @@ func (g *selfFence) tick() {
 	}
 }
 
-// contends reports whether this node is one of two voters and has a device with which it tries to fence the other. Nobody can give it a lease
-// meanwhile, and it needs none: nobody waits for the watchdog of one of two (fencing.Order.Alone).
+// contends reports whether this node is one of two voters and tries to fence the other. Nobody can give it a lease
+// meanwhile, and it needs none where the other one does not wait for its watchdog.
 func (g *selfFence) contends() bool {
 	n := g.n
-	return (g.armed || n.votes.resumed) && !n.cfg.SharedDisk && n.votes.oneOfTwo(n.cfg.Name) && n.votes.missesNothing() && !n.votes.majority() && len(n.fences.devices) > 0
+	return (g.armed || n.votes.resumed) && !n.cfg.SharedDisk && n.votes.partner() != 0 && n.votes.missesNothing() && !n.votes.majority() && n.survivor.feedsItself()
 }
 
 // overdue reports whether the others have taken this machine for reset only because time has passed, as after a pause
@@ -144,7 +144,7 @@ func (g *selfFence) mayDisarm() bool {
 	n := g.n
 	m := n.con.state.Member(n.cfg.Name)
 	armedEarlier := g.time() > 0 && m != nil && m.Incarnation != 0 && m.Boot == n.cfg.Boot
-	oneOfTwo := !n.cfg.SharedDisk && n.votes.oneOfTwo(n.cfg.Name) && n.votes.missesNothing() // nobody waits for its watchdog
+	oneOfTwo := !n.cfg.SharedDisk && n.votes.oneOfTwo(n.cfg.Name) && n.votes.missesNothing() && !n.agreement.terms().watchdogs // nobody waits for its watchdog
 	left := n.member.Leftover()
 	if len(left) == 0 || oneOfTwo || n.released() || !g.armed && !armedEarlier {
 		return true

@@ -45,6 +45,10 @@ const (
 // ErrNoQuorum answers requests that need a leader when none is known in time.
 var ErrNoQuorum = errors.New("no leader with quorum is known")
 
+// ErrCorrecting answers a change of the fence devices by which a node without quorum has not fenced its peer yet.
+var ErrCorrecting = errors.New("this node now fences by the changed configuration, and has not succeeded yet; " +
+	"the change is stored when it has quorum again, unless another one replaces it or the daemon ends before")
+
 // ErrUnknown answers a change that was on its way when the leader or the quorum was lost.
 var ErrUnknown = errors.New("no leader with quorum has answered; the change may still take effect")
 
@@ -340,7 +344,7 @@ func (s *Server) whyNoQuorum() string {
 	if slices.ContainsFunc(l.Fencings, func(f api.OwnFencing) bool { return !f.Ended.IsZero() }) {
 		progress = "has failed and is tried again"
 	}
-	return fmt.Sprintf(`: %s has to be fenced first, which %s. Until then nothing can be changed, not even a fence device. `+
+	return fmt.Sprintf(`: %s has to be fenced first, which %s. Until then only fence devices can be changed. `+
 		`If the device cannot do it, make sure that %[1]s is off and run "crm cluster recover %[1]s"`, l.Fencings[0].Target, progress)
 }
 
@@ -377,6 +381,8 @@ func (s *Server) answerTo(err error) (int, api.Error) {
 	case errors.Is(err, ErrNoQuorum):
 		return http.StatusServiceUnavailable, api.Error{Code: api.CodeNoQuorum, Message: err.Error() + s.whyNoQuorum(),
 			Hint: `look at "crm cluster status": are enough nodes up and connected?`}
+	case errors.Is(err, ErrCorrecting):
+		return http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown, Message: err.Error(), Hint: `"crm cluster status" shows how the fencing goes`}
 	case errors.Is(err, ErrUnknown):
 		return http.StatusGatewayTimeout, api.Error{Code: api.CodeUnknown, Message: err.Error(), Hint: `look at "crm cluster status", then at the configuration`}
 	case errors.Is(err, context.DeadlineExceeded):

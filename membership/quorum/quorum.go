@@ -1,5 +1,4 @@
-// Package quorum is the one place that says what quorum is, who may fence while votes are short, and
-// which members should vote.
+// Package quorum is the one place that says what quorum is and which members should vote.
 //
 // Quorum is more than half of the voters. Exactly half of the voters (one of two, two of four) hold every
 // committed entry, since each majority contains one of them; so they may go on when all the other voters
@@ -23,20 +22,6 @@ type ID = identity.RaftID
 // only faults that nobody has.
 const MaxVoters = 7
 
-// Config is what the cluster has agreed about votes.
-type Config struct {
-	// Voters are the members with a vote, witnesses included.
-	Voters []ID
-	// WaitForAll makes a node that has just started wait until it has seen all voters once. With an even
-	// number of voters it is always in force for the survivor rule, where it is what keeps the two halves
-	// of a cluster from starting apart.
-	WaitForAll bool
-	// TieBreaker is the voter whose half may fence the other when the votes are split evenly; 0 = none. Of
-	// two voters without a tie-breaker, either may fence, and delays decide the race. Of four or more
-	// without one, neither half may.
-	TieBreaker ID
-}
-
 // Needed is the number of votes that are more than half of the given number of voters.
 func Needed(voters int) int { return voters/2 + 1 }
 
@@ -52,8 +37,6 @@ type Input struct {
 	// SeenAll says that this node has seen all voters since it started, or that it continues a state in
 	// which it had.
 	SeenAll bool
-	// Told says that an administrator told this node to go on without waiting.
-	Told bool
 }
 
 // Reason says why there is quorum or not. The list is append-only: it is shown by the client API.
@@ -95,48 +78,33 @@ type Decision struct {
 	Reason  Reason
 	// Votes are present, Needed make a majority, Voters exist.
 	Votes, Needed, Voters int
-	// MayFence are the voters that this side may fence although it has no quorum. It is empty on a side
-	// with quorum, which may fence whom it wants, and on one that may fence nobody.
-	MayFence []ID
 }
 
-// Decide says whether the present voters have quorum. The settings must be valid.
-func Decide(cfg Config, in Input) Decision {
-	voters := sorted(cfg.Voters)
-	var absent, unfenced []ID
+// Decide says whether the present voters have quorum. Witnesses are among the voters.
+func Decide(voters []ID, in Input) Decision {
+	voters = sorted(voters)
+	d := Decision{Needed: Needed(len(voters)), Voters: len(voters)}
+	unfenced := false
 	for _, v := range voters {
-		switch {
-		case v == in.Self || slices.Contains(in.Present, v):
-		default:
-			absent = append(absent, v)
-			if !slices.Contains(in.Fenced, v) {
-				unfenced = append(unfenced, v)
-			}
+		if v == in.Self || slices.Contains(in.Present, v) {
+			d.Votes++
+		} else if !slices.Contains(in.Fenced, v) {
+			unfenced = true
 		}
 	}
-	d := Decision{Votes: len(voters) - len(absent), Needed: Needed(len(voters)), Voters: len(voters)}
-	waiting := !in.SeenAll && !in.Told && len(absent) > 0
 	switch {
 	case d.Votes >= d.Needed:
-		if cfg.WaitForAll && waiting {
-			d.Reason = Waiting
-			return d
-		}
 		d.Quorate, d.Reason = true, Majority
 	case 2*d.Votes != len(voters):
 		d.Reason = Minority
-	case waiting:
+	case !in.SeenAll && d.Votes > 0:
 		// A half that never saw the rest can't know that it holds all committed entries of a cluster that
-		// went on without it; so it may not even fence.
+		// went on without it.
 		d.Reason = Waiting
-	case len(unfenced) == 0:
-		d.Quorate, d.Reason = true, Survivor
-	default:
+	case unfenced:
 		d.Reason = Split
-		tie := cfg.TieBreaker
-		if (tie == 0 && len(voters) == 2) || (tie != 0 && !slices.Contains(absent, tie)) {
-			d.MayFence = unfenced
-		}
+	default:
+		d.Quorate, d.Reason = true, Survivor
 	}
 	return d
 }

@@ -15,65 +15,50 @@ func TestDecide(t *testing.T) {
 	seen := func(present ...ID) Input { return Input{Self: present[0], Present: present, SeenAll: true} }
 	fenced := func(in Input, f ...ID) Input { in.Fenced = f; return in }
 	alone := func(in Input) Input { in.SeenAll = false; return in }
-	told := func(in Input) Input { in.SeenAll, in.Told = false, true; return in }
-	two, three, four := Config{Voters: ids(1, 2)}, Config{Voters: ids(1, 2, 3)}, Config{Voters: ids(1, 2, 3, 4)}
-	tie := Config{Voters: ids(1, 2, 3, 4), TieBreaker: 3}
+	two, three, four := ids(1, 2), ids(1, 2, 3), ids(1, 2, 3, 4)
 	tests := []struct {
 		name    string
-		cfg     Config
+		voters  []ID
 		in      Input
 		quorate bool
 		reason  Reason
-		fence   []ID
 	}{
-		{"single", Config{Voters: ids(1)}, alone(seen(1)), true, Majority, nil},
-		{"two of two", two, alone(seen(1, 2)), true, Majority, nil},
-		{"one of two", two, seen(1), false, Split, ids(2)},
-		{"one of two, fenced", two, fenced(seen(1), 2), true, Survivor, nil},
-		{"one of two, fenced and back", two, fenced(seen(1, 2), 2), true, Majority, nil},
-		{"booted alone", two, alone(seen(1)), false, Waiting, nil},
-		{"booted alone, even when fenced", two, fenced(alone(seen(1)), 2), false, Waiting, nil},
-		{"booted alone, told", two, fenced(told(seen(1)), 2), true, Survivor, nil},
-		{"told does not replace fencing", two, told(seen(1)), false, Split, ids(2)},
-		{"two, tie-breaker elsewhere", Config{Voters: ids(1, 2), TieBreaker: 2}, seen(1), false, Split, nil},
-		{"two, tie-breaker here", Config{Voters: ids(1, 2), TieBreaker: 1}, seen(1), false, Split, ids(2)},
-		{"two of three", three, alone(seen(3, 1)), true, Majority, nil},
-		{"one of three", three, seen(3), false, Minority, nil},
-		{"one of three, others fenced", three, fenced(seen(3), 1, 2), false, Minority, nil},
-		{"two of three, wait for all", Config{Voters: ids(1, 2, 3), WaitForAll: true}, alone(seen(1, 2)), false, Waiting, nil},
-		{"three of three, wait for all", Config{Voters: ids(1, 2, 3), WaitForAll: true}, alone(seen(1, 2, 3)), true, Majority, nil},
-		{"two of three, wait for all, seen", Config{Voters: ids(1, 2, 3), WaitForAll: true}, seen(1, 2), true, Majority, nil},
-		{"half of four", four, seen(1, 2), false, Split, nil},
-		{"half of four with tie-breaker", tie, seen(3, 4), false, Split, ids(1, 2)},
-		{"half of four without it", tie, seen(1, 2), false, Split, nil},
-		{"half of four, half fenced", tie, fenced(seen(3, 4), 1), false, Split, ids(2)},
-		{"half of four, all fenced", tie, fenced(seen(3, 4), 1, 2), true, Survivor, nil},
-		{"not a voter, majority", three, seen(9, 1, 2), true, Majority, nil},
-		{"not a voter, alone", three, seen(9), false, Minority, nil},
+		{"single", ids(1), alone(seen(1)), true, Majority},
+		{"two of two", two, alone(seen(1, 2)), true, Majority},
+		{"one of two", two, seen(1), false, Split},
+		{"one of two, fenced", two, fenced(seen(1), 2), true, Survivor},
+		{"one of two, fenced and back", two, fenced(seen(1, 2), 2), true, Majority},
+		{"booted alone", two, alone(seen(1)), false, Waiting},
+		{"booted alone, even when fenced", two, fenced(alone(seen(1)), 2), false, Waiting},
+		{"two of three", three, alone(seen(3, 1)), true, Majority},
+		{"one of three", three, seen(3), false, Minority},
+		{"one of three, others fenced", three, fenced(seen(3), 1, 2), false, Minority},
+		{"half of four", four, seen(1, 2), false, Split},
+		{"half of four, half fenced", four, fenced(seen(3, 4), 1), false, Split},
+		{"half of four, all fenced", four, fenced(seen(3, 4), 1, 2), true, Survivor},
+		{"not a voter, majority", three, seen(9, 1, 2), true, Majority},
+		{"not a voter, alone", three, seen(9), false, Minority},
 	}
 	for _, tt := range tests {
-		d := Decide(tt.cfg, tt.in)
-		if d.Quorate != tt.quorate || d.Reason != tt.reason || !slices.Equal(d.MayFence, tt.fence) {
-			t.Errorf("%s: Decide() = %v %q fence %v, want %v %q fence %v", tt.name, d.Quorate, d.Reason, d.MayFence, tt.quorate, tt.reason, tt.fence)
+		d := Decide(tt.voters, tt.in)
+		if d.Quorate != tt.quorate || d.Reason != tt.reason {
+			t.Errorf("%s: Decide() = %v %q, want %v %q", tt.name, d.Quorate, d.Reason, tt.quorate, tt.reason)
 		}
 	}
 }
 
-// Whatever partition: two sides are never quorate at once, as long as only what a side was allowed to fence
-// was fenced, and a fenced node decides nothing.
+// Whatever partition: two sides are never quorate at once, whichever nodes are fenced, as long as a fenced node
+// decides nothing.
 func TestDecide_NeverTwoQuorateSides(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		n := rapid.IntRange(1, 8).Draw(t, "voters")
-		cfg := Config{WaitForAll: rapid.Bool().Draw(t, "wfa")}
+		var voters []ID
 		for i := range n {
-			cfg.Voters = append(cfg.Voters, ID(i+1))
-		}
-		if rapid.Bool().Draw(t, "tie") {
-			cfg.TieBreaker = ID(rapid.IntRange(1, n).Draw(t, "breaker"))
+			voters = append(voters, ID(i+1))
 		}
 		sides := make([][]ID, 3)
-		for _, v := range cfg.Voters {
+		for _, v := range voters {
 			s := rapid.IntRange(0, 2).Draw(t, "side")
 			sides[s] = append(sides[s], v)
 		}
@@ -89,7 +74,7 @@ func TestDecide_NeverTwoQuorateSides(t *testing.T) {
 				for v := range off {
 					f = append(f, v)
 				}
-				if Decide(cfg, Input{Self: side[0], Present: side, Fenced: f, SeenAll: true}).Quorate {
+				if Decide(voters, Input{Self: side[0], Present: side, Fenced: f, SeenAll: true}).Quorate {
 					q++
 				}
 			}
@@ -98,20 +83,8 @@ func TestDecide_NeverTwoQuorateSides(t *testing.T) {
 		if quorate() > 1 {
 			t.Fatalf("%v: two quorate sides", sides)
 		}
-		// Sides that may fence do so in a random order; a fenced side fences no more.
 		for range 2 * n {
-			side := slices.DeleteFunc(slices.Clone(sides[rapid.IntRange(0, 2).Draw(t, "fencer")]), func(v ID) bool { return off[v] })
-			if len(side) == 0 {
-				continue
-			}
-			var f []ID
-			for v := range off {
-				f = append(f, v)
-			}
-			d := Decide(cfg, Input{Self: side[0], Present: side, Fenced: f, SeenAll: true})
-			if len(d.MayFence) > 0 {
-				off[d.MayFence[0]] = true
-			}
+			off[rapid.SampledFrom(voters).Draw(t, "fenced")] = true
 			if quorate() > 1 {
 				t.Fatalf("%v: two quorate sides after fencing %v", sides, off)
 			}

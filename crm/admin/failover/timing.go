@@ -99,9 +99,8 @@ func lossOf(st *command.State, node, leader string, now time.Time) ([]span, erro
 		spans = append(spans, span{"election", electionBackstop, "it leads: another leader is elected, usually at once; at worst, when votes are lost, by raft's own time-out"})
 	}
 	fence := fencingSpan(st, node)
-	if node == leader && st.MayVote() == 2 && fence.time > 0 {
-		wait := headStart(st)
-		fence.time, fence.why = fence.time+wait, fmt.Sprintf("its head start of %v as the leader of two; then %s", wait, fence.why)
+	if wait := turnOf(st, node, leader); wait > 0 && fence.time > 0 {
+		fence.time, fence.why = fence.time+wait, fmt.Sprintf("its turn of %v as the first of two, unless its device reports it as off; then %s", wait, fence.why)
 	}
 	spans = append(spans, fence)
 	in, err := reasons.WhatIf(policy.Input{Document: command.PolicyDocument(st, leader), Now: now, Quorate: true}, "node "+node+" lost")
@@ -129,10 +128,24 @@ func remoteDetection(r *command.RemoteNode, dead time.Duration) span {
 	return span{"detection", 3 * dead, fmt.Sprintf("dead-after %v, and up to twice that while the other members try to reach it", dead)}
 }
 
-// headStart is how long the leader of two voters is left alone at worst.
-func headStart(st *command.State) time.Duration {
-	devices := usableDevices(st, func(agent string) bool { return !command.ByDisk(agent) })
-	return timing.HeadStart(st, devices, func(string) bool { return true })
+// turnOf is how long a node is left alone because it is the first of two voters.
+func turnOf(st *command.State, node, leader string) (longest time.Duration) {
+	first := leader
+	if m := st.MemberByRaftID(st.Agreement.First); m != nil {
+		first = m.Name
+	}
+	if st.MayVote() != 2 || st.TieBreaker != nil || node != first {
+		return 0
+	}
+	all := usableDevices(st, func(string) bool { return true })
+	switches := usableDevices(st, func(agent string) bool { return !command.ByDisk(agent) })
+	for _, m := range st.Members {
+		if !m.Removed {
+			levels, _ := fencing.Plan(fencing.Subject{Target: m.Name, Action: fencing.Reboot}, all, verify.FenceTopology(st.Document))
+			longest = max(longest, timing.Turn(m.Name, levels, switches, timing.FencingTimeout(st.Document, time.Now())))
+		}
+	}
+	return longest
 }
 
 // usableDevices are the fence devices that are not stopped and whose agent is wanted.
@@ -152,10 +165,7 @@ func fencingSpan(st *command.State, node string) span {
 	if r := st.Remote(node); r != nil && r.Launcher != "" {
 		return span{what: "fencing", why: "the stop of " + r.Launcher + " fences it"}
 	}
-	timeout := fencing.DefaultTimeout
-	if ms, err := cib.ParseInterval(options.Property(st.Document, time.Now(), "fencing-timeout")); err == nil && ms > 0 {
-		timeout = time.Duration(ms) * time.Millisecond
-	}
+	timeout := timing.FencingTimeout(st.Document, time.Now())
 	devices := usableDevices(st, func(agent string) bool { return !slices.Contains(command.Unguarded(st, agent), node) })
 	levels, _ := fencing.Plan(fencing.Subject{Target: node, Action: fencing.Reboot}, devices, verify.FenceTopology(st.Document))
 	out := span{what: "fencing"}

@@ -20,8 +20,8 @@ func UntilRecovery(st *command.State, node, leader string, now time.Time) (forec
 	}
 	t, _, _ := timing.Of(st.Document)
 	out := fencingTime(st, node)
-	if node == leader && st.MayVote() == 2 && out.Worst > 0 {
-		out.Usual += headStart(st)
+	if out.Worst > 0 {
+		out.Usual += turnOf(st, node, leader)
 	}
 	out.Usual, out.Worst = out.Usual+t.Dead, 0
 	for _, part := range spans {

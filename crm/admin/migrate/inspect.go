@@ -90,7 +90,7 @@ func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) 
 	f.properties(doc, len(conf.Nodes))
 	f.resources(c)
 	if len(conf.Nodes) == 2 {
-		f.fencingRace(doc, c)
+		f.fencingRace(c)
 	}
 	f.state(c)
 	f.remotes(doc, c)
@@ -222,21 +222,11 @@ func (f *Findings) resources(c *model.Cluster) {
 	}
 }
 
-// fencingRace warns of a device by which two nodes could switch each other off.
-func (f *Findings) fencingRace(doc *cib.Document, c *model.Cluster) {
-	positive := func(text string) bool { return strings.ContainsAny(text, "123456789") }
-	if !options.Enabled(doc, time.Now(), "fencing-enabled") || positive(options.Property(doc, time.Now(), "priority-fencing-delay")) {
-		return
-	}
-	delayed, reader := false, options.At(doc, time.Now())
-	for _, r := range reader.FenceDevices() {
-		for _, name := range []string{"pcmk_delay_base", "pcmk_delay_max", "delay"} {
-			delayed = delayed || positive(reader.Parameters(r.ID, nil).Text(name))
-		}
-	}
-	if !delayed && slices.ContainsFunc(c.All, func(r *model.Resource) bool { return r.FenceDevice && !command.ByDisk(r.Type) }) {
-		f.add(Differs, "fencing", "for such a device name the winner, as in pcmk_delay_base=NODE:30s",
-			"when two nodes are cut apart, the leader has a head start of 8 s at first: a slower device can switch both off")
+// fencingRace says that two nodes which could switch each other off take turns.
+func (f *Findings) fencingRace(c *model.Cluster) {
+	if c.Options.FencingEnabled && slices.ContainsFunc(c.All, func(r *model.Resource) bool { return r.FenceDevice && !command.ByDisk(r.Type) }) {
+		f.add(Differs, "fencing", "add a tie-breaker after the move, or set pcmk_reboot_timeout to what the device needs",
+			"two nodes take turns to fence: if the first hangs, the other waits as long as the device's timeout")
 	}
 }
 

@@ -182,11 +182,10 @@ func TestAtRest(t *testing.T) {
 
 func TestInspectFiles_FencingRace(t *testing.T) {
 	t.Parallel()
-	for parameter, want := range map[string]bool{`"ip" value="a"`: true, `"pcmk_delay_base" value="0s"`: true, `"pcmk_delay_max" value="20"`: false} {
-		conf, doc := parse(t, `value="false"`, `value="true"`, "</resources>", `<primitive id="r" class="stonith" type="fence_ipmilan">
-<instance_attributes id="ra"><nvpair id="rv" name=`+parameter+`/></instance_attributes></primitive></resources>`)
-		if got := strings.Contains(fmt.Sprint(inspectFiles(conf, doc, testTime)), "switch both off"); got != want {
-			t.Errorf("%s: a warning = %v, want %v", parameter, got, want)
+	for agent, want := range map[string]bool{"fence_ipmilan": true, "fence_sbd": false} {
+		conf, doc := parse(t, `value="false"`, `value="true"`, "</resources>", `<primitive id="r" class="stonith" type="`+agent+`"/></resources>`)
+		if got := strings.Contains(fmt.Sprint(inspectFiles(conf, doc, testTime)), "take turns to fence"); got != want {
+			t.Errorf("%s: a warning = %v, want %v", agent, got, want)
 		}
 	}
 }

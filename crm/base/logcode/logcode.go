@@ -70,7 +70,7 @@ var Codes = []Code{
 		[]string{"no record of", "the record of", "a result was not fetched"}},
 	{"fence-untested", "The regular test of the fence devices has failed, or its result was not stored.", "`crm fence test` tries them now, and prints what each answers.", []string{"test of the fence devices"}},
 	{"node-fencing", "A node is being fenced, or that has not worked yet. Its services start elsewhere only afterwards.", "`crm fence history` has the reason and the device's answer.",
-		[]string{"fencing", "is not fenced", "fence agent", "fence device", "is switched on again"}},
+		[]string{"fencing", "is not fenced", "fence agent", "fence device", "is switched on again", "at the tie-breaker", "the tie-breaker does not answer", "by a corrected configuration"}},
 	{"machine-slow", "The disk or the processors of this machine did not answer in time.", "Look at its load, swap and disk; on a virtual machine also at snapshots and migrations.",
 		[]string{"the storage does not answer", "this machine is slow", "this process was paused"}},
 	{"runner-silent", "The privileged process that runs agents does not answer, so nothing on this node is monitored, started or stopped.", "Look at the state of the parent quorated process with `ps`, and at the machine's load. `crm timing` says when the node is fenced.",

@@ -12,8 +12,8 @@ import (
 
 	"github.com/quorate/quorate/agents"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/node/controller"
-	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/transition"
@@ -228,6 +228,7 @@ func (c *checker) started(p *process, req agents.Request) {
 	if req.Agent.Class == agents.ClassFence && (req.Operation == agents.OpOff || req.Operation == agents.OpReboot) {
 		switch {
 		case !p.n.Alone():
+		case !options.Enabled(p.n.State().Document, p.wall(), "wait-for-all") && len(p.n.Members().Voters) <= 2: // as it is told to
 		case len(p.n.Members().Voters) != 2: // one of two voters may, also where others have been lost before
 			w.violate("I7", "%s fences %s while it is alone", p.m.name, req.Params["plug"])
 		case p.m.joinedIn != p.m.boot:
@@ -446,24 +447,6 @@ func (m *machine) stuck(name string) bool {
 	return failed(name) || slices.ContainsFunc(stopsAfter[name], failed)
 }
 
-// slowDevice is how much longer the services of one of two voters may run on: as long as the last fencing took by the history, where that is
-// more than is allowed for a first one. The leader has such a head start.
-// In a slow world they also run on for as long as its own fencing of the other one takes.
-func slowDevice(p *process) time.Duration {
-	if w := p.m.w; w.cfg.Slow && len(p.n.Members().Voters) == 2 {
-		return w.power.slow
-	}
-	for _, r := range slices.Backward(p.n.State().Fencing) {
-		if took := time.Duration(r.Ended-r.Started) * time.Millisecond; r.OK && !r.Late && r.Started > 0 {
-			if took <= timing.FirstHeadStart || len(p.n.Members().Voters) != 2 {
-				break
-			}
-			return min(took, stopLimit)
-		}
-	}
-	return 0
-}
-
 // stops checks that nothing runs on a node that has been without quorum for long, if its processes run.
 func (c *checker) stops() {
 	c.w.topology()
@@ -473,7 +456,7 @@ func (c *checker) stops() {
 	}
 	for _, m := range c.w.machines {
 		p := m.proc
-		if p == nil || m.frozen || m.mayKeep() || c.w.now < p.pausedUntil+limit || c.w.now < p.began+limit || m.cutOff() < limit || m.cutOff() < limit+slowDevice(p) {
+		if p == nil || m.frozen || m.mayKeep() || c.w.now < p.pausedUntil+limit || c.w.now < p.began+limit || m.cutOff() < limit {
 			continue
 		}
 		for _, name := range sortedServices(m) {

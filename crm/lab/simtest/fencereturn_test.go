@@ -19,7 +19,7 @@ func backDuringFencing(t *testing.T, script func(w *world, m *machine, joined fu
 				}
 				w.power.slow, w.power.boots = 20*time.Second, 2*time.Second
 				w.dark(m)
-				for end := w.now + 20*time.Second; w.hits["switch asked"] == 0 && w.now < end && w.run(w.now+10*time.Millisecond); {
+				for end := w.now + turn; w.hits["switch asked"] == 0 && w.now < end && w.run(w.now+10*time.Millisecond); {
 				}
 				w.run(w.now + 2*time.Second)
 				w.lit(m)

@@ -66,10 +66,11 @@ func TestTwoNodes_DiskHangs(t *testing.T) {
 func TestTwoNodes_HealthyOneWins(t *testing.T) {
 	scripted(t, func(w *world) {
 		sick, well := w.pair()
+		w.shortenTurns()
 		sick.hangs = true
 		w.run(w.now + time.Second)
-		w.cutFor(25*time.Second, both(sick, well))
-		w.run(w.now + 20*time.Second)
+		w.cutFor(shortTurn+20*time.Second, both(sick, well))
+		w.run(w.now + shortTurn + 15*time.Second)
 		w.want(len(w.power.log) == 1 && w.power.log[0].target == sick.name, "fencings: %v, want one of %s", w.power.log, sick.name)
 		w.want(w.runsOn(well), "%s does not run everything", well.name)
 	})

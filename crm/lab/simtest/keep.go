@@ -3,7 +3,7 @@ package simtest
 import "slices"
 
 // quorumPolicy is the setting of no-quorum-policy in the definition. Clusters of two leave it open in every other
-// random run: that is where it makes a difference.
+// random run: it must make no difference there.
 func (w *world) quorumPolicy() string {
 	if w.defaultPolicy() {
 		return ""
@@ -15,10 +15,9 @@ func (w *world) defaultPolicy() bool {
 	return w.cfg.defaultPolicy || w.cfg.script == nil && w.cfg.Nodes == 2 && w.cfg.Seed%2 == 0
 }
 
-// mayKeep reports whether a machine without quorum may let its services run on: it is one of two voters, has been
-// together with the other one since it booted, and only the power switch lets that one go on alone.
+// mayKeep reports whether a machine without quorum may let its services run on: it is one of two voters and has been
+// together with the other one since it booted, so that only its end lets that one go on alone (I1 and I2 judge that).
 func (m *machine) mayKeep() bool {
-	w := m.w
 	voters := m.proc.n.Members().Voters
-	return w.defaultPolicy() && w.power.watchdog() == 0 && len(voters) == 2 && slices.Contains(voters, m.raft) && m.joinedIn == m.boot
+	return len(voters) == 2 && slices.Contains(voters, m.raft) && m.joinedIn == m.boot
 }

@@ -103,15 +103,24 @@ func TestTwoNodes_KeepsOnlyWhatRequiresFencing(t *testing.T) {
 	})
 }
 
+// It keeps them whatever no-quorum-policy says, and however the other one would end it.
+func TestTwoNodes_KeepsServicesWithEachSetting(t *testing.T) {
+	all := func(w *world, stays, _ *machine, ran []string) {
+		w.want(slices.Equal(w.held(stays), ran), "%s runs %v, and ran %v", stays.name, w.held(stays), ran)
+	}
+	for name, value := range map[string]string{"no-quorum-policy": "stop", "fencing-enabled": "false"} {
+		t.Run(name, func(t *testing.T) {
+			withoutPower(t, Config{kind: fenceStatus}, func(w *world) { w.setProperty(name, value) }, all)
+		})
+	}
+	t.Run("watchdogs", func(t *testing.T) { withoutPower(t, Config{kind: fenceStatus, watchdogs: true}, nil, all) })
+	t.Run("shared disk", func(t *testing.T) { withoutPower(t, Config{kind: fenceDisk}, nil, all) })
+}
+
 func TestTwoNodes_KeepsNothing(t *testing.T) {
 	nothing := func(w *world, stays, _ *machine, _ []string) {
 		w.want(len(w.held(stays)) == 0, "%s runs %v", stays.name, w.held(stays))
 	}
-	t.Run("explicit policy", func(t *testing.T) {
-		withoutPower(t, Config{kind: fenceStatus}, func(w *world) { w.setProperty("no-quorum-policy", "stop") }, nothing)
-	})
-	t.Run("watchdogs", func(t *testing.T) { withoutPower(t, Config{kind: fenceStatus, watchdogs: true}, nil, nothing) })
-	t.Run("shared disk", func(t *testing.T) { withoutPower(t, Config{kind: fenceDisk}, nil, nothing) })
 	t.Run("told to stop", func(t *testing.T) {
 		withoutPower(t, Config{kind: fenceStatus}, nil, func(w *world, stays, dies *machine, ran []string) {
 			stays.askToLeave()

@@ -80,12 +80,11 @@ func TestLineage_BothContinue(t *testing.T) {
 				w.power.refuse, w.power.lies = false, false
 				w.run(w.now + 15*time.Second)
 				w.apartForGood("after the cut", a, b)
-				for _, m := range []*machine{b, a} {
-					m.powerOff("it reboots")
-					m.powerOn()
-					w.run(w.now + 15*time.Second)
-					w.apartForGood("after a boot of "+m.name, a, b)
-				}
+				b.powerOff("it reboots")
+				b.powerOn()
+				w.run(w.now + 15*time.Second)
+				w.apartForGood("after a boot of "+b.name, a, b)
+				w.want(len(w.held(b)) == 0 && !b.proc.n.Quorate(), "%s has quorum after its boot, or runs %v", b.name, w.held(b))
 				w.cutFor(10*time.Second, both(a, b))
 				w.crashOf(a)
 				w.run(w.now + 10*time.Second)

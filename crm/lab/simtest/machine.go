@@ -500,6 +500,9 @@ func (p *process) output(out node.Output) {
 			w.after(w.net.delay, func() { peer.input(func() { peer.n.PeerNotice(peer.now(), peer.wall(), m.id, n.Notice) }) })
 		}
 	}
+	for _, claim := range out.Claims {
+		p.claim(claim)
+	}
 	p.remoteOutput(&out)
 	for _, msg := range out.Messages {
 		w.mixMessage(msg)

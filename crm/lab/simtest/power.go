@@ -35,8 +35,10 @@ type powerSwitch struct {
 	lies   bool // the next cuts are confirmed, and not made
 	astray bool // with lies: it switches plugs of nobody, and says of them that they are off
 	slow   time.Duration
-	boots  time.Duration // how long a machine takes that is given power again; 0 = some seconds
-	log    []fencing
+	// unreachable is until when the network to the switch is down: what is asked meanwhile hangs until its timeout.
+	unreachable time.Duration
+	boots       time.Duration // how long a machine takes that is given power again; 0 = some seconds
+	log         []fencing
 }
 
 type fencing struct {
@@ -92,6 +94,15 @@ func (s *powerSwitch) run(m *machine, r *run) {
 	target := req.Params["plug"]
 	refuse := func() bool {
 		return s.refuse || req.Params["works"] == "no" && req.Operation != agents.OpMonitor && req.Operation != agents.OpStart
+	}
+	if w.now < s.unreachable && req.Operation != agents.OpMetadata {
+		w.hit("switch unreachable")
+		w.after(req.Timeout, func() {
+			if !r.gone && !r.killed && r.result == nil {
+				m.finish(r, agents.StatusTimeout, agents.RCGeneric)
+			}
+		})
+		return
 	}
 	switch req.Operation {
 	case agents.OpOff, agents.OpReboot:

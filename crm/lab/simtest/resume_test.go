@@ -30,14 +30,15 @@ func TestTwoNodes_ProcessesEndDuringACut(t *testing.T) {
 	for which := 1; which <= 3; which++ {
 		scripted(t, func(w *world) {
 			a, b := w.pair()
-			w.cutFor(50*time.Second, both(a, b))
+			w.shortenTurns()
+			w.cutFor(3*shortTurn+20*time.Second, both(a, b))
 			for i, m := range []*machine{a, b} {
 				if which&(1<<i) != 0 {
 					m.kill(true)
 					m.restart(100 * time.Millisecond)
 				}
 			}
-			w.run(w.now + 49*time.Second)
+			w.run(w.now + 3*shortTurn + 19*time.Second)
 			w.want(len(w.power.log) == 1 && (w.runsOn(a) || w.runsOn(b)), "nobody runs everything; fencings: %v", w.power.log)
 		})
 	}

@@ -13,7 +13,7 @@
 //   - I3, I4 what was acknowledged to a client stays; linearizable reads show it
 //   - I5 states do not go back, for nodes and for clients, and states of one index are equal
 //   - I6 one acting leader in a term, one vote in a term; no action of an older term, out of order, or that was not handed out
-//   - I7 nothing starts without quorum; I8 a node without quorum stops what it runs in time, unless it is one of two that only the power switch can end
+//   - I7 nothing starts without quorum; I8 a node without quorum stops what it runs in time, unless it is one of two voters and current
 //   - I9 after the last fault the cluster comes to rest: one view, one leader, one state, all running, nothing left to decide
 //   - I10 a decision made again on a copy of the state is the same to the byte
 //   - I11 order, colocation, bans and standby hold at every start and stop; I12 so do the limits of clones
@@ -91,6 +91,8 @@ type Config struct {
 	kind   fenceKind      // of the fence devices; 0 = by the seed
 	// watchdogs gives machines watchdogs beside their fence devices.
 	watchdogs bool
+	// tieBreaker gives the cluster one.
+	tieBreaker bool
 	// defaultPolicy leaves no-quorum-policy out of the configuration.
 	defaultPolicy bool
 	// level is the feature level of the cluster; 0 = the newest.
@@ -166,7 +168,7 @@ func (w *world) scenario() {
 	if cfg.Replica.SnapshotEntries == 0 && w.chance(50) {
 		cfg.Replica.SnapshotEntries, cfg.Replica.KeepEntries = 40, 10
 	}
-	if cfg.Nodes == 2 && w.power.kind == fenceWatchdog {
+	if cfg.Nodes == 2 && w.power.kind == fenceWatchdog && !cfg.tieBreaker {
 		w.power.kind = fencePlain // without a majority time proves nothing
 	}
 	if cfg.Remotes && w.power.kind == fenceWatchdog {
@@ -192,6 +194,9 @@ func (w *world) scenario() {
 	w.every(time.Second, w.checks.liveness)
 	w.every(time.Second, w.checks.verdict)
 	if !w.settle(joinLimit, "after all nodes joined") {
+		return
+	}
+	if cfg.tieBreaker && !w.addTieBreaker() {
 		return
 	}
 	if w.chance(30) {

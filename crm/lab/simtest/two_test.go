@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -35,6 +36,12 @@ func scripted(t *testing.T, script func(w *world)) {
 		fail(t, simulate(t, cfg), cfg)
 	}
 }
+
+// shortTurn is the longest turn of two voters after shortenTurns.
+const shortTurn = 25 * time.Second
+
+// shortenTurns gives the fence devices a short timeout, for scripts in which a node has to wait for its turn.
+func (w *world) shortenTurns() { w.setProperty("fencing-timeout", "4s") }
 
 // want breaks the run when a condition does not hold.
 func (w *world) want(ok bool, format string, args ...any) {
@@ -75,8 +82,8 @@ func (w *world) lit(m *machine) {
 	w.topology()
 }
 
-// TestTwoNodes_Loss: either one is lost; the other fences it and runs everything, also after its process or its machine
-// has started again alone.
+// TestTwoNodes_Loss: either one is lost; the other fences it and runs everything, also after its process has started
+// again alone.
 func TestTwoNodes_Loss(t *testing.T) {
 	for _, leaderDies := range []bool{true, false} {
 		scripted(t, func(w *world) {
@@ -84,18 +91,15 @@ func TestTwoNodes_Loss(t *testing.T) {
 			if !leaderDies {
 				dies, stays = stays, dies
 			}
+			w.shortenTurns()
 			w.dark(dies)
-			w.run(w.now + 15*time.Second)
+			w.run(w.now + shortTurn + 15*time.Second)
 			w.want(w.runsOn(stays), "%s does not run everything", stays.name)
 			w.want(len(w.power.log) == 1, "%d fencings, want 1", len(w.power.log))
 			stays.kill(true)
 			stays.restart(100 * time.Millisecond)
 			w.run(w.now + 15*time.Second)
 			w.want(w.runsOn(stays), "%s does not run everything after its process started again", stays.name)
-			stays.powerOff("the survivor loses power")
-			stays.powerOn()
-			w.run(w.now + 30*time.Second)
-			w.want(w.runsOn(stays), "%s does not run everything after its machine started again", stays.name)
 			w.want(len(w.power.log) == 1, "%d fencings, want 1", len(w.power.log))
 			w.lit(dies)
 		})
@@ -151,22 +155,25 @@ func TestTwoNodes_OldLog(t *testing.T) {
 	})
 }
 
-// TestTwoNodes_NoFencing: while the fence device refuses, nothing starts, and what runs here ends after the quorum
-// timeout; when it works again, the survivor goes on.
+// TestTwoNodes_NoFencing: while the fence device refuses, nothing starts, and what requires quorum ends; when
+// it works again, the survivor goes on.
 func TestTwoNodes_NoFencing(t *testing.T) {
 	scripted(t, func(w *world) {
-		dies, stays := w.pair()
+		stays, dies := w.pair()
+		w.operator.ban("solo", dies.name, true)
+		w.setMeta("solo", "requires", "quorum")
+		w.run(w.now + 10*time.Second)
+		ran := slices.DeleteFunc(w.held(stays), func(name string) bool { return name == "solo" })
 		w.power.refuse = true
 		w.dark(dies)
 		w.run(w.now + 25*time.Second)
-		for _, name := range exclusives {
-			w.want(len(w.ledger.holders(name)) == 0, "%s runs", name)
-		}
+		w.want(slices.Equal(w.held(stays), ran), "%s runs %v, want %v", stays.name, w.held(stays), ran)
 		w.want(len(stays.proc.n.StoppedAlone()) > 0, "%s does not say what it has stopped", stays.name)
 		w.want(w.leader() == nil && w.hits["the other voter is not fenced"] > 1, "no leader and some tries are expected, not %v and %d", w.leader(), w.hits["the other voter is not fenced"])
 		w.power.refuse = false
 		w.run(w.now + 15*time.Second)
 		w.want(w.runsOn(stays), "%s does not run everything", stays.name)
+		w.operator.ban("solo", dies.name, false)
 		w.lit(dies)
 	})
 }
@@ -206,7 +213,7 @@ func TestTwoNodes_Recover(t *testing.T) {
 		w.run(w.now + time.Second)
 		w.want(w.leader() == nil, "somebody leads")
 		remove, err := recoverOn(b, a.name)
-		w.want(err == nil && remove, "recover: %v, remove %v, want true", err, remove)
+		w.want(err == nil && !remove, "recover: %v, remove %v, want false", err, remove)
 		w.ledger.fenced(a) // the word of the administrator
 		w.run(w.now + 15*time.Second)
 		w.want(w.runsOn(b), "%s does not run everything", b.name)

@@ -74,12 +74,13 @@ func (q *queue) pop() event {
 
 // world is everything that is simulated. It belongs to one goroutine.
 type world struct {
-	cfg  Config
-	rng  *rand.Rand
-	now  time.Duration // since the beginning of the run
-	seq  uint32
-	q    queue
-	evts int
+	tieBreaker tieBreaker
+	cfg        Config
+	rng        *rand.Rand
+	now        time.Duration // since the beginning of the run
+	seq        uint32
+	q          queue
+	evts       int
 
 	burst   int // events since burstAt
 	burstAt time.Duration

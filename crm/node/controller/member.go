@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -307,108 +305,6 @@ func (m *Member) Finished(id command.ActionID, r command.Result) {
 	}
 	m.outbox = append(m.outbox, r)
 }
-
-// localFencing is a fencing that this node has decided on by itself, with the notifications that instances here are to get if it succeeds.
-type localFencing struct {
-	action        command.Pending
-	notifications []command.Notification
-}
-
-// Fence asks for a decision on the fencing of the other one of two voters, on which the log cannot decide for want of a
-// majority: what the policy would do if it had one. The answer goes to Fenced. The error says why there can be none.
-func (m *Member) Fence(target string, wall time.Time) (*Question, error) {
-	if m.state == nil || m.state.Member(target) == nil {
-		return nil, fmt.Errorf("%s is no member", target)
-	}
-	if m.state.WithholdsSurvival() {
-		return nil, command.ErrHeld
-	}
-	s := m.withOutbox()
-	e := command.Entry{Kind: command.KindNodes, Time: wall.UnixMilli(),
-		Nodes: &command.Nodes{Facts: []command.NodeFact{{Name: target, Change: command.NodeLost, Incarnation: s.Member(target).Incarnation}}}}
-	data, err := e.Encode()
-	if err != nil {
-		return nil, err
-	}
-	s, out := command.Apply(s, s.Index, s.Term, data)
-	if out.Err != nil {
-		return nil, out.Err
-	}
-	return &Question{State: s, Node: m.cfg.Node, Now: wall}, nil
-}
-
-// Fenced turns the answer to the question q of Fence into the fencing to carry out, with the policy's action and delay.
-// The result given to Finished is reported like those of stops without quorum. The error says why there is none.
-func (m *Member) Fenced(target, reason string, q *Question, a *Answer, wall time.Time) (command.Pending, error) {
-	var none command.Pending
-	if a.Err != nil {
-		return none, a.Err
-	}
-	d := a.Decision
-	if !d.Cluster.Options.FencingEnabled {
-		return none, errors.New("fencing is switched off (stonith-enabled=false)")
-	}
-	p := command.Pending{Task: "stonith", FenceOp: d.Cluster.Options.FencingAction}
-	for i := range d.Graph.Synapses {
-		if x := &d.Graph.Synapses[i].Action; x.Fencing() && x.Node == target {
-			p = pendingOf(x)
-			p.FenceOp = fenceOp(x)
-			break
-		}
-	}
-	p.Reason = reason
-	p = m.ownFencing(p, target, q.State.Member(target).Incarnation, wall)
-	if q.State.Feature >= command.Level4 {
-		// No leader has the term 0, and no other fencing has this number.
-		unsent := unsentNotifications{progress: a.progress, transition: p.ID.Transition + uint64(p.ID.Action)}
-		m.fences[p.ID] = localFencing{action: p, notifications: unsent.ofFencing(target)}
-	}
-	return p, nil
-}
-
-// ConfirmDown records, as Fence and Finished would, that a node is off by the word of an administrator.
-func (m *Member) ConfirmDown(target, actor string, wall time.Time) {
-	p := command.Pending{Task: "stonith", FenceOp: "off", Actor: actor}
-	if mem := m.state.Member(target); mem != nil {
-		p = m.ownFencing(p, target, mem.Incarnation, wall)
-		m.Finished(p.ID, command.Result{LastChange: wall.Unix(), ExitReason: command.ConfirmedDetail})
-	}
-}
-
-func (m *Member) ownFencing(p command.Pending, target string, incarnation uint64, wall time.Time) command.Pending {
-	m.soloNumber++
-	p.ID = command.ActionID{Transition: m.cfg.Incarnation, Action: m.soloNumber}
-	p.Node, p.Incarnation, p.Since = m.cfg.Node, m.cfg.Incarnation, wall.Unix()
-	p.Target, p.TargetIncarnation = target, incarnation
-	m.fences[p.ID] = localFencing{action: p}
-	return p
-}
-
-// FencedAll has the successful fencings of a member that this node has not told yet count for the process that the cluster knows now.
-func (m *Member) FencedAll(target *command.Member) {
-	for i := range m.outbox {
-		if r := &m.outbox[i]; target != nil && r.Local != nil && r.Local.Task == "stonith" && r.Local.Target == target.Name && r.RC == 0 {
-			p := *r.Local
-			p.TargetIncarnation, r.Local = target.Incarnation, &p
-		}
-	}
-}
-
-// Untold reports whether a fencing that this node decided on by itself is not recorded yet. Nothing should be decided
-// before it is.
-func (m *Member) Untold() bool { return slices.ContainsFunc(m.outbox, isOwnFencing) }
-
-// UntoldResults returns the results for which Untold holds, oldest first.
-func (m *Member) UntoldResults() (list []command.Result) {
-	for i := range m.outbox {
-		if isOwnFencing(m.outbox[i]) {
-			list = append(list, m.outbox[i])
-		}
-	}
-	return list
-}
-
-func isOwnFencing(r command.Result) bool { return r.Local != nil && r.Local.Task == "stonith" }
 
 // StoppedAlone names the resources that this node has stopped by itself, or found stopped, while the log has them as active here.
 func (m *Member) StoppedAlone() (names []string) {

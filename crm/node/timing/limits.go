@@ -14,6 +14,8 @@ const (
 	ToolWait = time.Second
 	// FenceRetry is the pause after one of two voters has failed to fence the other.
 	FenceRetry = 5 * time.Second
+	// Boot is how long machines that have lost their power together may differ in coming back.
+	Boot = 20 * time.Second
 	// HandOver is how long a save may take until a leader hands over to a better node. That stops no service.
 	HandOver = 2 * time.Second
 	// Resume bounds the time between two processes of one of two voters, if the second is to go on as the first would
@@ -50,7 +52,7 @@ func LimitsOf(t membership.Timing) Limits {
 		StorageHangs:  20*time.Second + longer,
 		RunnerSilent:  membership.DefaultTiming.Dead + longer,
 		RunnerHangs:   10*time.Second + longer,
-		NeverHeard:    20*time.Second + longer, // as long as machines take that lost power together
+		NeverHeard:    Boot + longer,
 		NewPeer:       5*time.Second + longer,
 		Leave:         10*time.Second + longer,
 		Hold:          11*time.Second + t.Dead, // by default a node without quorum then runs nothing 15 s after the cut
@@ -77,7 +79,7 @@ func Table(doc *cib.Document) []Limit {
 		{"member-silent", l.MemberSilent, "a node with heartbeats that does not answer in raft is cut"},
 		{"cut", membership.Patience, "one of two voters fences the other one that is cut"},
 		{"leader-silent", l.LeaderSilent, "a leader with heartbeats that is silent in raft is given up"},
-		{"two-node-hold", l.Hold, "one of two voters stops its services, unless its fencing of the other is under way"},
+		{"two-node-hold", l.Hold, "one of two voters stops the services that it may not keep, unless its fencing of the other is under way"},
 		{"fence-retry", FenceRetry, "one of two voters repeats a fencing that has failed"},
 		{"resume", Resume, "one of two voters whose daemon was killed waits for the other one when it is back"},
 		{"storage-slow", HandOver, "a leader whose disk does not answer hands over to a better node"},

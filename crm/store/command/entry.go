@@ -51,6 +51,7 @@ const (
 	KindFencingCleanup Kind = 84 // an administrator has seen the fencings that are over
 
 	KindTieBreaker Kind = 120 // sets or removes the tie-breaker
+	KindAgreement  Kind = 130 // which of two voters goes first
 
 	KindTakeover Kind = 190 // a step of a move from or to Pacemaker
 
@@ -109,6 +110,7 @@ type Entry struct {
 	FencingCleanup *FencingCleanup `cbor:"71,keyasint,omitempty" level:"4"`
 
 	TieBreaker *TieBreakerChange `cbor:"120,keyasint,omitempty" level:"5"`
+	Agreement  *AgreementChange  `cbor:"130,keyasint,omitempty" level:"5"`
 
 	Takeover *TakeoverStep `cbor:"190,keyasint,omitempty" level:"4"`
 

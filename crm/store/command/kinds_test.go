@@ -128,7 +128,7 @@ func TestLeveledFields(t *testing.T) {
 // What clients get of the state is decided for each field: a new one is added to one of the two lists.
 func TestPublic_EachFieldOfTheState(t *testing.T) {
 	shown := strings.Fields(`ClusterID Name Feature Index Term Time Zone Members NextNodeID NextRaftID CAs Document Revision Objects Transition Pending Fencing
-		Refusals StatusRevision Links AuditHeads Orphans Attributes Rotation Untried Removed Claims Lineage ReservedIDs Takeover Remotes TieBreaker`)
+		Refusals StatusRevision Links AuditHeads Orphans Attributes Rotation Untried Removed Claims Lineage Agreement ReservedIDs Takeover Remotes TieBreaker`)
 	reduced := strings.Fields("Tokens Changes Secrets Access Notifications") // Public leaves a part of these out
 	for i := range reflect.TypeFor[State]().NumField() {
 		if name := reflect.TypeFor[State]().Field(i).Name; !slices.Contains(shown, name) && !slices.Contains(reduced, name) {

@@ -109,6 +109,8 @@ type State struct {
 
 	// TieBreaker decides which of two voters continues after a split; nil = there is none.
 	TieBreaker *tiebreak.Settings `cbor:"120,keyasint,omitempty" level:"5"`
+	// Agreement says which of two voters goes first; it is the zero value until they have agreed.
+	Agreement Agreement `cbor:"130,keyasint,omitzero" level:"5"`
 
 	// ReservedIDs are the node ids that the first configuration gives to nodes which have not joined yet, by name.
 	ReservedIDs map[string]uint16 `cbor:"190,keyasint,omitempty" level:"4"`

@@ -144,7 +144,7 @@ func FewMembers(st *State) bool {
 // WatchdogWait is how long the others wait for the watchdog of a node; 0 = waiting proves nothing.
 func WatchdogWait(st *State, node string) time.Duration {
 	limit, relied := WatchdogTimeout(st.Document)
-	if own, armed := Watchdog(st, node); relied && armed && (limit == 0 || own <= limit) && !FewMembers(st) {
+	if own, armed := Watchdog(st, node); relied && armed && (limit == 0 || own <= limit) && (!FewMembers(st) || st.Agreement.Watchdogs) {
 		return max(own, limit)
 	}
 	return 0

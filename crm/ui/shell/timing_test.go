@@ -73,12 +73,12 @@ func TestCommit_TellsContradictions(t *testing.T) {
 	}
 }
 
-// The leader of two is fenced after its head start, which follows from what the device has shown.
-func TestTimingReport_HeadStart(t *testing.T) {
+// The first of two is fenced after its turn, which follows from the device's timeout and not from what the device has shown.
+func TestTimingReport_Turn(t *testing.T) {
 	t.Parallel()
 	st := fenced("", nil, fenceDevice("power", "pcmk_host_list", "alpha beta", "pcmk_reboot_timeout", "20s", "pcmk_status_timeout", "5s"))
 	st.Members = st.Members[:2]
-	for _, want := range []int64{8000, 4100} {
+	for _, want := range []int64{37000, 37000} {
 		v, err := failover.Of(st, "alpha", time.Unix(0, 0))
 		if err != nil {
 			t.Fatal(err)
