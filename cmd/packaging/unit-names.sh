@@ -76,6 +76,8 @@ remove() {
     for name in $names; do
         if ours "$name"; then rm "$units/$name"; fi
     done
+    # The daemon's marker for "pcs cluster destroy", which concerns Quorate only while it has these names.
+    rm -rf /var/lib/pacemaker/quorate
     put_back
     reload
 }

@@ -106,6 +106,12 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 	if err != nil {
 		return err
 	}
+	forPcs := p.Root == "" && systemPcsFiles.active()
+	if forPcs {
+		if err := systemPcsFiles.completeDestroy(p, log); err != nil {
+			return err
+		}
+	}
 	if err := makeFolders(p, cred); err != nil {
 		return err
 	}
@@ -231,6 +237,9 @@ func RunRunner(ctx context.Context, o Options) (err error) {
 		Path: "/proc/self/exe", Name: self, Args: processArgs("node", o.Root), User: cred, API: socket.File, Final: []int{exitConfig, exitFenced, exitPanic, exitRemoved},
 		Env: nodeEnvironment(o), Nice: nodeNice,
 	}}
+	if forPcs {
+		defer obeyKill(p, log)()
+	}
 	serving = true
 	if err := notify("READY=1"); err != nil {
 		log.Warn("systemd is not notified of the start", "error", err)

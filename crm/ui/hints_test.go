@@ -128,3 +128,25 @@ func TestFailCount(t *testing.T) {
 		t.Errorf("the count of a group: %s", said)
 	}
 }
+
+// A refused rename recommends maintenance only where that keeps the services in their places.
+func TestRename_Hint(t *testing.T) {
+	for id, keeps := range map[string]bool{"far": true, "vm": false, "r": false, "box": false} {
+		c := newRemoteCluster(t)
+		configured("bundle box podman image=box\nlocation box-on-a box inf: a")(c)
+		if said, ok := c.run("crm configure delete " + id); ok {
+			t.Errorf("%s is deleted while it runs: %s", id, said)
+		}
+		said, ok := c.run("crm configure rename " + id + " other")
+		if ok || strings.Contains(said, "keep it running") != keeps {
+			t.Errorf("rename %s: %s", id, said)
+		}
+		if keeps {
+			c.done = nil
+			typed("crm resource maintenance "+id+" on", "crm -F configure rename "+id+" other")(c)
+			if done := strings.Join(c.done, ", "); strings.Contains(done, "start ") {
+				t.Errorf("following the hint for %s: %s", id, done)
+			}
+		}
+	}
+}

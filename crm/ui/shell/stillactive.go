@@ -3,6 +3,7 @@ package shell
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/ops"
@@ -78,10 +79,11 @@ func refuseRename(w *workArea, id string) error {
 	}
 	err := failf("still-active", "resource %s runs on %s: it cannot be renamed now", id, node)
 	r, missing := admin.FindResource(w.base.Doc, id)
+	launches := slices.ContainsFunc(w.base.Doc.Config.RemoteNodes(), func(n cib.RemoteNode) bool { return n.Launcher == id })
 	switch {
 	case w.base.Doc.Config.RemoteNode(id) != nil:
 		return hint(err, "a remote node has the name of its connection: stop and delete that, remove the node (crm cluster remove %s), and let it join under the new name", id)
-	case missing == nil && r.Kind == cib.Bundle: // its containers have its name
+	case missing == nil && r.Kind == cib.Bundle, launches: // the nodes that it provides would be taken for new ones
 		return hint(err, "crm -w resource stop %s", id)
 	}
 	return hint(err, "crm resource stop %s; or keep it running: crm resource maintenance %[1]s on, and rename it with -F", id)
