@@ -32,6 +32,10 @@ func (m *mover) export(ctx context.Context) (*cib.Document, Findings, error) {
 	doc.Head.ValidateWith = schema
 	fromFenceDisk(&doc.Config, earlierConfiguration())
 	var f Findings
+	if value, has := cib.Value(doc.Config.Properties, waitForAll); len(m.members) == 2 && (has && !cib.IsTrue(value)) != startsAlone(m.conf) {
+		f.add(Differs, "cluster properties", "set wait_for_all in corosync.conf", "%s stays behind, and corosync.conf says otherwise", waitForAll)
+	}
+	cib.DeleteValue(doc.Config.Properties, waitForAll)
 	for _, p := range problems {
 		if strings.Contains(p.Text, "left out") && p.Where != "cluster" { // links and timings never were in the CIB
 			f.problem(Differs, p)
@@ -76,6 +80,9 @@ func (m *mover) openSecret(secrets []command.Secret, name string) (string, error
 func plainXML(doc *cib.Document) []byte { return cibxml.Write(doc, cibxml.Options{Plain: true}) }
 
 func (m *mover) inspectBack(ctx context.Context) error {
+	if err := withoutPacemaker(m.world.Nodes).Err(); err != nil {
+		return err
+	}
 	doc, f, err := m.export(ctx)
 	if err != nil {
 		return err

@@ -185,23 +185,17 @@ func (c *Cluster) survey(ctx context.Context, original *cib.Document) (f Finding
 			Datagram: datagramPort(c.conf), Agents: used, Secrets: hiddenFiles(doc), Nodes: c.names()}})
 	})
 	c.links, c.watchdogs, c.chosen = map[string][]api.Link{}, map[string]*dog{}, map[string]bool{}
-	var versions []string
+	surveys := map[string]*survey{}
 	for i, name := range c.names() {
 		if errs[i] != nil {
 			f.add(Blocks, "node "+name, "install quorate-core there, and let root log in from here by ssh without a question",
 				"it was not inspected: %v", errors.Unwrap(errs[i]))
 			continue
 		}
-		f = append(f, replies[i].Survey.Findings...)
-		c.links[name] = replies[i].Survey.Links
-		c.watchdogs[name], c.chosen[name] = replies[i].Survey.Watchdog, replies[i].Survey.Chosen
-		versions = append(versions, replies[i].Survey.Version)
+		s := replies[i].Survey
+		surveys[name], c.links[name], c.watchdogs[name], c.chosen[name] = s, s.Links, s.Watchdog, s.Chosen
 	}
-	f.watchdogs(c.conf, doc, c.watchdogs)
-	slices.Sort(versions)
-	if versions = slices.Compact(versions); len(versions) > 1 {
-		f.add(Blocks, "Pacemaker", "finish its upgrade first", "the nodes have the versions %s", some(versions))
-	}
+	f.surveys(c.conf, doc, surveys)
 	return f
 }
 

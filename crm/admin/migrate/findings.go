@@ -19,13 +19,15 @@ import (
 // Kinds of findings, the most important first.
 const (
 	Blocks     = "blocks"
+	Unchecked  = "unchecked" // a report does not show it
 	Differs    = "differs"
 	Translated = "translated"
 	Kept       = "kept"
+	Unneeded   = "unneeded" // a setting that stays behind without an effect
 )
 
 // Kinds lists the kinds of findings in the order in which they are shown.
-var Kinds = []string{Blocks, Differs, Translated, Kept}
+var Kinds = []string{Blocks, Unchecked, Differs, Translated, Kept, Unneeded}
 
 // Finding is one thing that an inspection has to say.
 type Finding struct {

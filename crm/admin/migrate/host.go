@@ -179,6 +179,7 @@ func observeHost(ctx context.Context) (*observation, error) {
 	if units[0]["Id"] == quorateUnit {
 		o.Pacemaker, o.Corosync, o.Masked, o.Tools = false, o.SbdActive, true, true
 	}
+	o.NoPacemaker = units[0]["Id"] == quorateUnit || checkTools() != nil
 	own, marked, _ := readWatchdog(settingsFile) // a file that cannot be read blocks the move
 	o.Sbd = own.Sbd
 	o.Prepared = marked || units[3].running() || exists(filepath.Join(wantsDir, quorateUnit)) || exists(inCharge)

@@ -18,11 +18,15 @@ import (
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/crm/verify"
-	"github.com/quorate/quorate/membership"
 )
 
 // stayRemedy is the remedy where there is no other.
 const stayRemedy = "keep this cluster on Pacemaker"
+
+// dlmRemedy has the steps for a cluster with DLM, whose locks end with corosync.
+const dlmRemedy = "if one node at a time can have the storage: (1) stop what uses it, and the clones of its file systems; " +
+	"(2) make each file system and volume group a local one; (3) stop and delete the clones of lvmlockd and controld; " +
+	`(4) add the storage again without a clone, and inspect again. "Storage with DLM" in the guide has the commands. Otherwise ` + stayRemedy
 
 // member is a node of corosync.conf under the name that Pacemaker has for it.
 type member struct {
@@ -59,7 +63,7 @@ func membersOf(conf *corosync.Config, doc *cib.Document) []member {
 func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) (f Findings) {
 	doc, translations := cib.Import(original)
 	f.members(conf, original)
-	f.quorum(conf)
+	f.corosyncSettings(conf)
 	for _, p := range translations {
 		f.problem(Translated, p)
 	}
@@ -73,6 +77,9 @@ func inspectFiles(conf *corosync.Config, original *cib.Document, now time.Time) 
 	}
 	for _, p := range verify.Unsupported(nil, doc) {
 		p.Hint = stayRemedy + ", or remove the resource first"
+		if strings.Contains(p.Text, "DLM") {
+			p.Hint = dlmRemedy
+		}
 		f.problem(Blocks, p)
 	}
 	if p := cib.CheckSize(doc); p != nil {
@@ -158,29 +165,6 @@ func (f *Findings) members(conf *corosync.Config, doc *cib.Document) {
 		"each ring becomes a link with the same addresses, on 5404/tcp and %d/udp", datagramPort(conf))
 }
 
-func (f *Findings) quorum(conf *corosync.Config) {
-	if conf.Device != 0 {
-		f.add(Blocks, confLine(conf.Device), "remove the quorum device first, and add a witness after the move", "a quorum device cannot be taken over")
-	}
-	for _, s := range conf.Quorum {
-		switch {
-		case s.Key == "expected_votes" && s.Value != strconv.Itoa(len(conf.Nodes)):
-			f.add(Differs, confLine(s.Line), "", "expected_votes has no equal: a majority of the voters is needed")
-		case s.Value != "0" && slices.Contains([]string{"last_man_standing", "auto_tie_breaker", "allow_downscale"}, s.Key):
-			f.add(Differs, confLine(s.Line), "read docs/operating/quorum.md", "%s has no equal: a majority of the voters is needed", s.Key)
-		}
-	}
-	if len(conf.Nodes) == 2 {
-		f.add(Translated, "quorum", "", "one of two nodes continues when it has fenced the other, and waits for the other after a boot")
-	}
-	if t := timingOf(conf); t.DeadAfter != "" {
-		f.add(Translated, "corosync.conf", "", "token becomes dead-after=%s and quorum-timeout=%s", t.DeadAfter, t.QuorumTimeout)
-	} else {
-		f.add(Differs, "timing", "set dead-after in [timing] if the machines or the network can stall for longer",
-			"a node that is silent for %v is lost", membership.DefaultTiming.Dead)
-	}
-}
-
 func (f *Findings) properties(doc *cib.Document, nodes int) {
 	const where = "cluster properties"
 	sets := slices.DeleteFunc(slices.Clone(doc.Config.Properties), func(s cib.AttributeSet) bool {
@@ -217,7 +201,7 @@ func (f *Findings) resources(c *model.Cluster) {
 		case r.FenceDevice && (r.Meta["provides"] == "unfencing" || r.Type == "fence_scsi" || r.Type == "fence_mpath"):
 			f.add(Blocks, where, "fence with a power switch, or "+stayRemedy, "the state of unfencing cannot be handed over, so services would be restarted")
 		case slices.Contains([]string{"lvmlockd", "clvm", "o2cb"}, r.Type):
-			f.add(Blocks, where, stayRemedy, "%s needs DLM, which works with corosync only", r.Type)
+			f.add(Blocks, where, dlmRemedy, "%s needs DLM, which works with corosync only", r.Type)
 		}
 	}
 }

@@ -96,7 +96,7 @@ func TestInspectFiles_Blocks(t *testing.T) {
 	}
 	for want, replacements := range map[string][]string{
 		"":                            nil,
-		"line 16: a quorum device":    {"two_node: 1", "two_node: 1\ndevice {\nmodel: net\n}"},
+		"model: a quorum device":      {"two_node: 1", "two_node: 1\ndevice {\nmodel: net\n}"},
 		"it has no nodelist":          {"nodelist", "other"},
 		"beta has 2 votes":            {"nodeid: 5", "nodeid: 5\nquorum_votes: 2"},
 		"beta has other rings":        {"nodeid: 5", "nodeid: 5\nring1_addr: 192.0.2.9"},

@@ -267,7 +267,7 @@ func (m *mover) load(ctx context.Context) error {
 		return fmt.Errorf("%w: Quorate has still to finish %s on %s", steps.ErrNotYet, st.Pending[0].Key, st.Pending[0].Node)
 	}
 	theirs := m.world.live.doc
-	wanted, err := imported(st.Document, theirs, sharedDisk(m.watchdogs))
+	wanted, err := imported(st.Document, theirs, m.conf, sharedDisk(m.watchdogs))
 	if err != nil {
 		return err
 	}
@@ -307,7 +307,7 @@ func everyAttribute(st *command.State, theirs *cib.Document) []command.Attribute
 func (m *mover) loadConfiguration(ctx context.Context, st *command.State, wanted *cib.Document) error {
 	if m.source != nil {
 		// To compare passwords with their sealed values is slow, and nobody manages meanwhile.
-		if before, err := imported(st.Document, m.source, sharedDisk(m.watchdogs)); err == nil && len(cib.Diff(before, wanted)) == 0 {
+		if before, err := imported(st.Document, m.source, m.conf, sharedDisk(m.watchdogs)); err == nil && len(cib.Diff(before, wanted)) == 0 {
 			return nil
 		}
 	}

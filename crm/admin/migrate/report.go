@@ -11,10 +11,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/crm/admin"
@@ -22,13 +25,13 @@ import (
 	"github.com/quorate/quorate/crm/base/bounded"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
-	"github.com/quorate/quorate/crm/cib/options"
+	"github.com/quorate/quorate/crm/store/command"
 )
 
 // InspectReport is Cluster.Inspect for the files of a crm_report, as a folder or a tar archive. The history is nil
 // unless it is asked for.
 func InspectReport(ctx context.Context, name string, withHistory bool) (Findings, *History, error) {
-	r := &report{}
+	r := &report{settings: map[string]variables{}}
 	if withHistory {
 		if err := checkTools(); err != nil {
 			return nil, nil, admin.Failf("not-installed", "--history compares with Pacemaker's crm_simulate: %w", err)
@@ -49,19 +52,24 @@ func InspectReport(ctx context.Context, name string, withHistory bool) (Findings
 		now = time.Unix(seconds, 0)
 	}
 	f := append(inspectFiles(r.conf, r.doc, now), r.findings...)
-	f = append(f, r.inspectSbd()...)
+	f = append(f, r.survey(ctx)...)
 	if len(r.doc.Status.Nodes) == 0 {
 		f.add(Blocks, "cib.xml", "save it with cibadmin --query", "it has no status")
 	}
-	f.add(Differs, "the report", "run crm migrate inspect on a node", "agents, units, ports and other clients of corosync were not inspected")
+	if r.otherConf {
+		f.add(Differs, "corosync.conf", "make it the same on all nodes", "the nodes have different ones, and only one was inspected")
+	}
+	f.add(Unchecked, "Pacemaker", onNodeRemedy, "what its scheduler has still to do")
 	return f, r.history, nil
 }
 
 // report collects the files of a crm_report, which has most of them once for each node.
 type report struct {
-	conf     *corosync.Config
-	doc      *cib.Document
-	sbd      sbdSettings
+	conf      *corosync.Config
+	doc       *cib.Document
+	otherConf bool // a node has a corosync.conf with other settings
+	// settings are the files named sbd and pacemaker, by their paths.
+	settings map[string]variables
 	findings Findings
 	history  *History
 }
@@ -69,11 +77,13 @@ type report struct {
 func (r *report) take(ctx context.Context, file string, size int64, content io.Reader) error {
 	base := path.Base(file)
 	isInput := r.history != nil && inputName.MatchString(base)
-	if base != "corosync.conf" && base != "cib.xml" && base != "cib.xml.live" && base != "sbd" && !isInput {
+	folder := path.Base(path.Dir(file)) // Programs, init scripts and the files of logrotate have these names, too.
+	isSettings := (base == "sbd" || base == "pacemaker") && folder != "sbin" && !strings.HasSuffix(folder, ".d")
+	if base != "corosync.conf" && base != "cib.xml" && base != "cib.xml.live" && !isSettings && !isInput {
 		return ctx.Err()
 	}
 	limit := int64(maxCIB)
-	if base == "corosync.conf" || base == "sbd" {
+	if base == "corosync.conf" || isSettings {
 		limit = corosync.MaxSize
 	}
 	if size > limit { // before any of it is unpacked
@@ -84,11 +94,13 @@ func (r *report) take(ctx context.Context, file string, size int64, content io.R
 	case err != nil:
 	case isInput:
 		r.history.skip(file, r.history.compare(ctx, file, data, simulate))
+	case isSettings:
+		r.settings[file] = parseVariables(string(data))
 	case len(bytes.TrimSpace(data)) == 0: // of a node on which the cluster did not run
-	case base == "sbd":
-		r.sbd = parseSbd(string(data))
 	case base == "corosync.conf":
+		earlier := r.conf
 		r.conf, err = corosync.Parse(data)
+		r.otherConf = r.otherConf || err == nil && earlier != nil && !sameSettings(earlier, r.conf)
 	default:
 		err = r.takeCIB(data)
 	}
@@ -98,26 +110,44 @@ func (r *report) take(ctx context.Context, file string, size int64, content io.R
 	return nil
 }
 
-// inspectSbd judges the settings of sbd, if Pacemaker has found it running.
-func (r *report) inspectSbd() (f Findings) {
+// survey goes through the checks of each node with what the report has of it.
+func (r *report) survey(ctx context.Context) (f Findings) {
 	doc, _ := cib.Import(r.doc)
-	if !options.Enabled(doc, time.Now(), "have-watchdog") {
-		return nil
+	members := membersOf(r.conf, doc)
+	version, _ := cib.Value(doc.Config.Properties, "dc-version")
+	found, _ := cib.Value(doc.Config.Properties, "have-watchdog")
+	_, relied := command.WatchdogTimeout(doc)
+	sbdRuns := isOn(found) || len(sbdDevices(&doc.Config)) > 0 || relied && found == ""
+	surveys := map[string]*survey{}
+	for _, m := range members {
+		s := &surveyor{node: m.Name, hostname: m.Name, sbdRuns: sbdRuns, pacemakerFile: r.settingsOf("pacemaker", m, members), sbdFile: r.settingsOf("sbd", m, members)}
+		s.Version = versionText.FindString(version)
+		surveys[m.Name] = s.check(ctx, false)
+		if d := s.Watchdog; d != nil && d.Disk != "" {
+			d.Time = "the timeout of the disk's header"
+		}
 	}
-	if r.sbd == nil {
-		f.add(Differs, "the report", "put /etc/default/sbd or /etc/sysconfig/sbd into its folder", "the settings of sbd were not inspected")
-		return f
-	}
-	d := f.translateSbd("sbd", r.sbd, "")
-	if d.Disk != "" {
-		d.Time = "the timeout of the disk's header"
-	}
-	dogs := map[string]*dog{}
-	for _, m := range membersOf(r.conf, doc) {
-		dogs[m.Name] = d
-	}
-	f.watchdogs(r.conf, doc, dogs)
+	f.surveys(r.conf, doc, surveys)
 	return f
+}
+
+// settingsOf returns the file of a program from below the folder of a node, or else one from outside the folders of all nodes; nil = there is none.
+func (r *report) settingsOf(program string, node member, all []member) (common variables) {
+	for _, file := range slices.Sorted(maps.Keys(r.settings)) {
+		folders := strings.Split(path.Dir(file), "/")
+		owns := func(m member) bool {
+			short, _, _ := strings.Cut(m.Name, ".")
+			return slices.Contains(folders, m.Name) || slices.Contains(folders, short)
+		}
+		switch {
+		case path.Base(file) != program:
+		case owns(node):
+			return r.settings[file]
+		case !slices.ContainsFunc(all, owns):
+			common = r.settings[file]
+		}
+	}
+	return common
 }
 
 // takeCIB keeps the newest CIB with a status. A report has that as cib.xml.live, and the file from the disk as cib.xml.

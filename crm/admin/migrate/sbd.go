@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -34,41 +35,97 @@ func (d *dog) timeout() time.Duration {
 	return 5 * time.Second
 }
 
-// sbdSettings are the variables of sbd's file, with the options of SBD_OPTS laid over them.
-type sbdSettings map[string]string
-
 // sbdOptions are the options of sbd(8) that stand for a variable. The name of the slot has none of its own.
-var sbdOptions = map[string]string{"-d": "SBD_DEVICE", "-w": "SBD_WATCHDOG_DEV", "-1": "SBD_WATCHDOG_TIMEOUT", "-n": "slot"}
+var sbdOptions = map[byte]string{'d': "SBD_DEVICE", 'w': "SBD_WATCHDOG_DEV", '1': "SBD_WATCHDOG_TIMEOUT", 'n': "-n", 'r': "SBD_TIMEOUT_ACTION", 'S': "SBD_STARTMODE"}
 
-// parseSbd reads sbd's file as systemd reads an EnvironmentFile: the last value counts, and other lines are passed over.
-func parseSbd(text string) sbdSettings {
-	s := sbdSettings{}
-	for line := range strings.Lines(strings.ReplaceAll(text, "\\\n", "")) {
-		name, value, found := strings.Cut(line, "=")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		if len(value) >= 2 && value[0] == value[len(value)-1] && (value[0] == '"' || value[0] == '\'') {
-			value = value[1 : len(value)-1]
-		}
-		if found && strings.HasPrefix(name, "SBD_") {
-			s[name] = value
+// sbdToggles are the options that switch a variable on when they are given once, and off when twice.
+var sbdToggles = map[byte]string{'W': "SBD_WATCHDOG", 'P': "SBD_PACEMAKER"}
+
+// sbdValued are the options that take a value.
+const sbdValued = "dwnrSIpFtsC12345"
+
+// withSbdOptions lays the options of SBD_OPTS over the variables of sbd's file. One without a variable is kept under its own name, such as "-Z".
+func withSbdOptions(file variables) variables {
+	v := maps.Clone(file)
+	delete(v, "SBD_OPTS")
+	given := map[byte]int{}
+	for words := strings.Fields(file["SBD_OPTS"]); len(words) > 0; words = words[1:] {
+		letters, isOption := strings.CutPrefix(words[0], "-")
+		for isOption && letters != "" {
+			option, value := letters[0], "yes"
+			letters = letters[1:]
+			if strings.IndexByte(sbdValued, option) >= 0 {
+				if value, letters = letters, ""; value == "" && len(words) > 1 {
+					words = words[1:]
+					value = words[0]
+				}
+			}
+			given[option]++
+			name := cmp.Or(sbdOptions[option], sbdToggles[option], "-"+string(rune(option)))
+			switch {
+			case option == 'd':
+				value = v[name] + ";" + value
+			case sbdToggles[option] != "" && given[option]%2 == 0:
+				value = "no"
+			}
+			v[name] = value
 		}
 	}
-	for words := strings.Fields(s["SBD_OPTS"]); len(words) > 0; words = words[1:] {
-		option := words[0][:min(2, len(words[0]))]
-		name, value := sbdOptions[option], words[0][len(option):]
-		if name == "" {
-			continue
-		}
-		if value == "" && len(words) > 1 {
-			words = words[1:]
-			value = words[0]
-		}
-		if option == "-d" {
-			value = s[name] + ";" + value
-		}
-		s[name] = value
+	return v
+}
+
+func isOff(value string) bool { return value != "" && !cib.IsTrue(value) }
+
+var sbdDifferences = []difference{
+	{"SBD_TIMEOUT_ACTION", func(action string) bool {
+		return strings.Contains(action, "off") || strings.Contains(action, "crashdump")
+	}, "a node that fences itself reboots", ""},
+	{"-Z", isOn, "a node that fences itself reboots", ""},
+	{"-T", isOn, "Quorate sets the timeout of the watchdog, and refuses one that does not take it", ""},
+	{"SBD_STARTMODE", otherThan("always", "0"), "a node that was fenced joins after its boot", "crm cluster disable, after the move"},
+	{"SBD_DELAY_START", func(delay string) bool { return isOn(delay) || strings.ContainsAny(delay, "123456789") },
+		"a node joins at once, and nobody manages during that delay on the way back", "set it to no before the way back, or raise --limit"},
+	{"SBD_PACEMAKER", isOff, "the watchdog also depends on the node's daemon, and not on the disk alone", ""},
+}
+
+const sbdSync = "SBD_SYNC_RESOURCE_STARTUP"
+
+// sbdKeys are the variables and the options of sbd(8).
+var sbdKeys = []keyGroup{
+	{keys: "SBD_DEVICE SBD_WATCHDOG SBD_WATCHDOG_DEV SBD_WATCHDOG_TIMEOUT -n", kind: Translated, text: "carried over to [watchdog] in quorated.toml"},
+	{keys: "SBD_TIMEOUT_ACTION SBD_STARTMODE SBD_DELAY_START SBD_PACEMAKER " + sbdSync, kind: Unneeded, text: usualValue},
+	{keys: "SBD_MOVE_TO_ROOT_CGROUP SBD_PIDFILE -v -R -I -p -F -t -s -c -C -2 -3 -4 -5", kind: Unneeded, text: "for sbd's own processes"},
+}
+
+// sbdSettings reports every variable of sbd's file, and finds the watchdog that they become.
+func (s *surveyor) sbdSettings() bool {
+	if !s.sbdRuns {
+		s.Findings.account("sysconfig/sbd", s.sbdFile.names(), []keyGroup{{keys: "*", kind: Unneeded, text: "sbd does not run"}})
+		return true
 	}
-	return s
+	if s.sbdUnknown = s.sbdFile == nil; s.sbdUnknown {
+		return false
+	}
+	where, v := "node "+s.node, withSbdOptions(s.sbdFile)
+	s.Findings.account("sysconfig/sbd", s.Findings.differences(where, v, sbdDifferences), sbdKeys)
+	s.Watchdog = s.Findings.translateSbd(where, v, s.hostname)
+	if s.Watchdog.Device == os.DevNull && !s.Chosen {
+		s.block(`give sbd a watchdog, or write [watchdog] with device = "software" and sbd = true`, "sbd runs without a watchdog")
+	}
+	return true
+}
+
+// sbdShutdown checks that sbd lets Pacemaker end while services run. Otherwise it takes that for a crash, and resets the node.
+func (s *surveyor) sbdShutdown() bool {
+	value := s.sbdFile[sbdSync]
+	switch {
+	case !s.sbdRuns:
+	case value == "" && s.features == nil:
+		return false // The default is that of Pacemaker's build.
+	case isOff(value), value == "" && !slices.Contains(s.features, "default-sbd-sync"):
+		s.block("set "+sbdSync+"=yes, and restart the cluster on one node after the other", "sbd would reset the node when Pacemaker ends while services run")
+	}
+	return true
 }
 
 // diskList splits a list of devices, as sbd or one of its fence agents takes it.
@@ -79,26 +136,19 @@ func diskList(text string) []string {
 }
 
 // translateSbd returns the watchdog that does what sbd does with these settings. If there is a disk, its header has the timeout.
-func (f *Findings) translateSbd(where string, s sbdSettings, hostname string) *dog {
+func (f *Findings) translateSbd(where string, s variables, hostname string) *dog {
 	d := &dog{Device: cmp.Or(s["SBD_WATCHDOG_DEV"], "/dev/watchdog"), Time: cmp.Or(s["SBD_WATCHDOG_TIMEOUT"], "5") + "s", Sbd: true}
 	disks := diskList(s["SBD_DEVICE"])
 	if len(disks) > 0 {
-		d.Disk, d.Slot = disks[0], cmp.Or(s["slot"], hostname)
+		d.Disk, d.Slot = disks[0], cmp.Or(s["-n"], hostname)
 	} else if _, err := strconv.ParseUint(strings.TrimSuffix(d.Time, "s"), 10, 16); err != nil {
 		f.add(Blocks, where, "set it to whole seconds", "SBD_WATCHDOG_TIMEOUT is %q", s["SBD_WATCHDOG_TIMEOUT"])
 	}
 	if len(disks) > 1 {
-		f.add(Blocks, where, "let sbd use one disk first, or "+stayRemedy, "sbd has %d disks, and Quorate watches one", len(disks))
+		f.add(Blocks, where, "let sbd use one disk first, or "+stayRemedy, "sbd has %d disks, and a move takes over only one", len(disks))
 	}
-	if action := s["SBD_TIMEOUT_ACTION"]; strings.Contains(action, "off") || strings.Contains(action, "crashdump") {
-		f.add(Differs, where, "", "SBD_TIMEOUT_ACTION has no equal: a node that fences itself reboots")
-	}
-	if s["SBD_STARTMODE"] == "clean" {
-		f.add(Differs, where, "crm cluster disable, after the move", "SBD_STARTMODE=clean has no equal: a node that was fenced joins after its boot")
-	}
-	if delay := s["SBD_DELAY_START"]; cib.IsTrue(delay) || strings.Trim(delay, "0") != "" && delay[0] >= '0' && delay[0] <= '9' {
-		f.add(Differs, where, "set it to no before the way back, or raise --limit",
-			"SBD_DELAY_START has no equal, and nobody manages during that delay on the way back")
+	if isOff(s["SBD_WATCHDOG"]) {
+		d.Device = os.DevNull
 	}
 	return d
 }
@@ -179,7 +229,7 @@ func toFenceDisk(c *cib.Configuration, disk string) (f Findings) {
 		named, _ := cib.Value(r.Params, parameter)
 		disks := diskList(cmp.Or(named, disk))
 		if len(disks) > 1 {
-			f.add(Blocks, where, "let sbd use one disk first, or "+stayRemedy, "it has %d disks, and Quorate watches one", len(disks))
+			f.add(Blocks, where, "let sbd use one disk first, or "+stayRemedy, "it has %d disks, and a move takes over only one", len(disks))
 		}
 		f.add(Translated, where, "", "%s becomes %s", r.Type, command.DiskAgent)
 		delay, _ := cib.Value(r.Params, "delay")

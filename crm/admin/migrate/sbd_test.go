@@ -26,11 +26,12 @@ func TestTranslateSbd(t *testing.T) {
 		"":                      {"/dev/watchdog", "5s", "", "", true},
 		"#SBD_DEVICE=/dev/a\nx": {"/dev/watchdog", "5s", "", "", true},
 		"SBD_WATCHDOG_TIMEOUT=5\r\nSBD_WATCHDOG_TIMEOUT = '15'\r\nSBD_WATCHDOG_DEV=/dev/watchdog1\r\n": {"/dev/watchdog1", "15s", "", "", true},
-		`SBD_DEVICE="/dev/a;"`: {"/dev/watchdog", "5s", "/dev/a", "alpha.example", true},
+		"SBD_OPTS=-WvW -I 5 -P": {"/dev/null", "5s", "", "", true},
+		`SBD_DEVICE="/dev/a;"`:  {"/dev/watchdog", "5s", "/dev/a", "alpha.example", true},
 		"SBD_DEVICE=/dev/a\nSBD_OPTS=\"-v -n alpha \\\n-d/dev/a -1 9\"": {"/dev/watchdog", "9s", "/dev/a", "alpha", true},
 	} {
 		var f Findings
-		if got := f.translateSbd("sbd", parseSbd(text), "alpha.example"); *got != want || f != nil {
+		if got := f.translateSbd("sbd", withSbdOptions(parseVariables(text)), "alpha.example"); *got != want || f != nil {
 			t.Errorf("%q becomes %+v with %v, want %+v", text, *got, f, want)
 		}
 	}
@@ -40,7 +41,7 @@ func FuzzParseSbd(f *testing.F) {
 	f.Add("SBD_DEVICE=\"/dev/a;/dev/b\"\nSBD_OPTS='-n'\nSBD_DELAY_START=70\n")
 	f.Fuzz(func(t *testing.T, text string) {
 		var found Findings
-		if d := found.translateSbd("sbd", parseSbd(text), "alpha"); d.Device == "" || (d.Disk == "") != (d.Slot == "") {
+		if d := found.translateSbd("sbd", withSbdOptions(parseVariables(text)), "alpha"); d.Device == "" || (d.Disk == "") != (d.Slot == "") {
 			t.Errorf("%q becomes %+v", text, *d)
 		}
 	})
@@ -75,7 +76,7 @@ func TestWatchdogs_Blocks(t *testing.T) {
 		dogs := map[string]*dog{"alpha": nil, "beta": nil}
 		for name, text := range map[string]string{"alpha": c.alpha, "beta": c.beta} {
 			if text != "-" {
-				dogs[name] = f.translateSbd(name, parseSbd(text), name)
+				dogs[name] = f.translateSbd(name, withSbdOptions(parseVariables(text)), name)
 			}
 		}
 		f.watchdogs(conf, doc, dogs)

@@ -9,14 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/BurntSushi/toml"
 
 	"github.com/quorate/quorate/crm/base/atomicfile"
 	"github.com/quorate/quorate/crm/base/bounded"
-	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/fencing/disk"
 	"github.com/quorate/quorate/fencing/watchdog"
 )
@@ -29,9 +27,6 @@ const (
 )
 
 var markedPart = regexp.MustCompile(`(?s)\n?` + regexp.QuoteMeta(beginMark) + `.*` + regexp.QuoteMeta(endMark))
-
-// sbdFiles are where distributions keep the settings of sbd.
-var sbdFiles = []string{"/etc/default/sbd", "/etc/sysconfig/sbd"}
 
 // readWatchdog returns [watchdog] of a file of settings, and whether a move has written it. The file need not exist.
 func readWatchdog(name string) (d dog, marked bool, err error) {
@@ -74,44 +69,43 @@ func writeWatchdog(name string, d *dog) (changed bool, err error) {
 	return true, atomicfile.WriteDurably(name, 0o644, text)
 }
 
-// sbd finds the watchdog that this node is to have, and what keeps it from being handed over.
-func (s *surveyor) sbd(ctx context.Context, runs bool) {
-	const again = `run "crm migrate back", and begin again`
-	own, marked, err := readWatchdog(settingsFile)
-	chosen := own.Device != "" && !marked
-	switch {
-	case err != nil:
+// againRemedy is for a cluster of Quorate that was formed with other settings.
+const againRemedy = `run "crm migrate back", and begin again`
+
+// ownSettings reads quorated.toml.
+func (s *surveyor) ownSettings(context.Context) {
+	var err error
+	if s.own, s.marked, err = readWatchdog(settingsFile); err != nil {
 		s.block("correct it", "%v", err)
 		return
-	case !runs && chosen:
-		s.block("configure the watchdog after the move", "%s has a watchdog, and Pacemaker has no sbd to hand one over", settingsFile)
-		return
-	case !runs:
-		if marked && isMember() {
-			s.block(again, "sbd has ended since Quorate was formed")
-		}
-		return
 	}
-	settings := sbdSettings{}
-	for _, name := range sbdFiles {
-		if text, err := bounded.ReadFile(name, maxScript); err == nil {
-			settings = parseSbd(string(text))
-			break
-		}
+	var settings struct{ Environment variables }
+	if _, err := toml.DecodeFile(settingsFile, &settings); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.block("correct it", "%v", err)
 	}
-	hostname, _ := os.Hostname() // without it no slot is found
-	s.Watchdog = s.Findings.translateSbd("node "+s.node, settings, hostname)
-	s.sbdDisk(s.Watchdog)
-	s.sbdShutdown(ctx, settings)
+	s.environment, s.Chosen = settings.Environment, s.own.Device != "" && !s.marked
 	switch {
-	case chosen && (!own.Sbd || own.Disk != s.Watchdog.Disk):
+	case s.sbdRuns:
+	case s.Chosen:
+		s.block("configure the watchdog after the move", "%s has a watchdog, and Pacemaker has no sbd to hand one over", settingsFile)
+	case s.marked && isMember():
+		s.block(againRemedy, "sbd has ended since Quorate was formed")
+	}
+}
+
+// sbdDevices finds what keeps the disk and the watchdog of sbd from being handed over.
+func (s *surveyor) sbdDevices(context.Context) {
+	if s.Watchdog == nil {
+		return
+	}
+	s.sbdDisk(s.Watchdog)
+	switch {
+	case s.Chosen && (!s.own.Sbd || s.own.Disk != s.Watchdog.Disk):
 		s.block("remove it, or give it sbd = true and the disk of sbd", "%s has a watchdog of its own", settingsFile)
-	case chosen:
-		s.Watchdog, s.Chosen = &own, true
-	case s.Watchdog.Device == os.DevNull:
-		s.block(`give sbd a watchdog, or write [watchdog] with device = "software" and sbd = true`, "sbd runs without a watchdog")
-	case isMember() && own != *s.Watchdog:
-		s.block(again, "the settings of sbd have changed since Quorate was formed")
+	case s.Chosen:
+		s.Watchdog = &s.own
+	case isMember() && s.own != *s.Watchdog:
+		s.block(againRemedy, "the settings of sbd have changed since Quorate was formed")
 	}
 	if noWayOut(s.Watchdog.Device) {
 		s.block("load its driver without nowayout", "%s cannot be stopped (nowayout), and would reset the node when it changes hands", s.Watchdog.Device)
@@ -139,19 +133,6 @@ func (s *surveyor) sbdDisk(d *dog) {
 		s.block("repair the disk", "%v", err)
 	} else if m != disk.Clear && m != disk.Test {
 		s.block(fmt.Sprintf("sbd -d %s message %s clear", d.Disk, d.Slot), "its slot has a message from %s", from)
-	}
-}
-
-// sbdShutdown checks that sbd lets Pacemaker end while services run. Otherwise it takes that for a crash, and resets the node.
-func (s *surveyor) sbdShutdown(ctx context.Context, settings sbdSettings) {
-	const name = "SBD_SYNC_RESOURCE_STARTUP"
-	synchronized := cib.IsTrue(settings[name])
-	if settings[name] == "" {
-		features, _ := run(ctx, queryTime, nil, tool("pacemakerd"), "--features") // without an answer it is not known to be the default
-		synchronized = slices.Contains(strings.Fields(string(features)), "default-sbd-sync")
-	}
-	if !synchronized {
-		s.block("set "+name+"=yes, and restart the cluster on one node after the other", "sbd would reset the node when Pacemaker ends while services run")
 	}
 }
 

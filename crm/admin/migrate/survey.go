@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 
@@ -44,12 +43,27 @@ type survey struct {
 	// Watchdog is what its sbd becomes, or nil. Chosen says that the administrator has written it.
 	Watchdog *dog
 	Chosen   bool
+	// sbdUnknown says that sbd runs with settings that a report does not have.
+	sbdUnknown bool
 }
 
-// surveyor looks at this machine, and changes nothing.
+// surveyor checks one node, and changes nothing.
 type surveyor struct {
 	survey
-	node string
+	node    string
+	request *surveyRequest // nil for a report
+
+	// What follows is taken from a report, or found on the machine by the first checks.
+	hostname string
+	sbdRuns  bool
+	// pacemakerFile and sbdFile are nil if a report lacks them.
+	pacemakerFile, sbdFile variables
+	// features are those of Pacemaker's build, and nil for a report.
+	features []string
+	// own and environment are from quorated.toml. marked says that a move has written own.
+	own         dog
+	marked      bool
+	environment variables
 }
 
 func (s *surveyor) block(remedy, format string, args ...any) {
@@ -57,32 +71,40 @@ func (s *surveyor) block(remedy, format string, args ...any) {
 }
 
 func surveyHost(ctx context.Context, r *surveyRequest) *survey {
-	s := &surveyor{node: r.Node}
+	return (&surveyor{node: r.Node, request: r}).check(ctx, true)
+}
+
+// installation checks that both managers are installed, and reads of this machine what a report would have.
+func (s *surveyor) installation(ctx context.Context) {
 	var err error
 	if s.Version, err = pacemakerVersion(ctx); err != nil {
 		s.block("install quorate-core beside Pacemaker, not the package quorate", "%v", err)
-	} else if strings.HasPrefix(s.Version, "1.") || strings.HasPrefix(s.Version, "2.0.") {
-		s.block("upgrade to Pacemaker 2.1 or 3 first", "Pacemaker %s is too old for a move", s.Version)
 	}
 	if _, err := user.Lookup("quorate"); err != nil {
 		s.block("install quorate-core", "there is no user quorate")
 	}
-	sbd := s.units(ctx)
-	s.clients(ctx, sbd)
-	s.sbd(ctx, sbd)
-	s.logins(ctx, r.Nodes)
-	s.links(ctx, r)
-	for _, ref := range r.Agents {
+	if s.pacemakerFile, err = readVariables("pacemaker"); err != nil {
+		s.block("correct it", "%v", err)
+	}
+	if s.sbdFile, err = readVariables("sbd"); err != nil {
+		s.block("correct it", "%v", err)
+	}
+	features, _ := run(ctx, queryTime, nil, tool("pacemakerd"), "--features") // without an answer none is relied on
+	s.features = append([]string{}, strings.Fields(string(features))...)
+	s.hostname, _ = os.Hostname() // without it no slot is found
+}
+
+func (s *surveyor) files(context.Context) {
+	for _, ref := range s.request.Agents {
 		s.agent(ref)
 	}
-	for _, name := range r.Secrets {
+	for _, name := range s.request.Secrets {
 		if info, err := os.Lstat(name); err != nil {
 			s.block("cibsecret sync", "a value of cibsecret is missing: %v", err)
 		} else if !rootOnly(info, 0o077) {
 			s.block("chown root, and chmod 600", "%s is not for root alone", name)
 		}
 	}
-	return &s.survey
 }
 
 // rootOnly reports whether a file belongs to root, and has none of the forbidden bits in its mode.
@@ -92,13 +114,13 @@ func rootOnly(info fs.FileInfo, forbidden fs.FileMode) bool {
 }
 
 // units checks that nothing else stops with Pacemaker and corosync, and that they can be kept from starting.
-// It reports whether sbd runs.
-func (s *surveyor) units(ctx context.Context) (sbd bool) {
+// It also finds whether sbd runs.
+func (s *surveyor) units(ctx context.Context) {
 	const dependents = "RequiredBy,RequisiteOf,BoundBy,ConsistsOf"
 	units, err := showUnits(ctx, "LoadState,ActiveState,UnitFileState,KillMode,"+dependents, pacemakerUnit, corosyncUnit, quorateUnit, sbdUnit)
 	if err != nil {
 		s.block("", "a move needs systemd: %v", err)
-		return false
+		return
 	}
 	if units[2]["LoadState"] != "loaded" {
 		s.block("install quorate-core", "%s is %s", quorateUnit, units[2]["LoadState"])
@@ -133,16 +155,16 @@ func (s *surveyor) units(ctx context.Context) (sbd bool) {
 			}
 		}
 	}
-	return units[3].running()
+	s.sbdRuns = units[3].running()
 }
 
 // pacemakerGroups are the process groups of corosync in which Pacemaker's daemons and sbd meet.
 var pacemakerGroups = []string{"pacemakerd", "crmd", "cib", "attrd", "stonith-ng", "sbd:cluster"}
 
 // clients finds other programs that need corosync or Pacemaker.
-func (s *surveyor) clients(ctx context.Context, sbd bool) {
-	remedies := map[string]string{"dlm_controld": stayRemedy, "boothd": boothRemedy}
-	if !sbd {
+func (s *surveyor) clients(ctx context.Context) {
+	remedies := map[string]string{"dlm_controld": dlmRemedy, "boothd": boothRemedy}
+	if !s.sbdRuns {
 		remedies["sbd"] = "let it run as " + sbdUnit
 	}
 	processes, _ := filepath.Glob("/proc/[0-9]*/comm") // the pattern is well formed
@@ -170,8 +192,8 @@ var fixedTool = regexp.MustCompile(`(?m)^[^#\n]*?(/usr/sbin/corosync-[a-z]+)\b`)
 const maxScript = 4 << 20
 
 // logins checks that the guard of this node would reach the others. It has no agent of ssh.
-func (s *surveyor) logins(ctx context.Context, nodes []string) {
-	others := slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { return name == s.node })
+func (s *surveyor) logins(ctx context.Context) {
+	others := slices.DeleteFunc(slices.Clone(s.request.Nodes), func(name string) bool { return name == s.node })
 	_, errs := each(others, func(name string) ([]byte, error) {
 		return run(ctx, connectTime, nil, "ssh", sshArguments(name, "true")...)
 	})
@@ -208,14 +230,15 @@ func (s *surveyor) agent(ref agents.Ref) {
 }
 
 // links finds this node's address on each ring, and tries Quorate's ports there.
-func (s *surveyor) links(ctx context.Context, r *surveyRequest) {
+func (s *surveyor) links(ctx context.Context) {
+	r := s.request
 	for _, l := range r.Links {
 		address, found := ownAddress(ctx, l.Address, r.IPVersion)
 		if !found {
 			s.block("correct corosync.conf, or the name's address", "%s of ring %d is no address of this machine", l.Address, l.Number)
 			continue
 		}
-		s.Links = append(s.Links, api.Link{Name: "ring" + strconv.Itoa(l.Number), Address: address.String()})
+		s.Links = append(s.Links, api.Link{Name: linkName(l.Number), Address: address.String()})
 		if isMember() {
 			continue // The ports are Quorate's already.
 		}

@@ -26,19 +26,10 @@ func datagramPort(conf *corosync.Config) int {
 	return port
 }
 
-// timingOf keeps a token timeout that somebody has chosen: it tells for how long these machines can stall.
-func timingOf(conf *corosync.Config) cib.TimingSettings {
-	dead := min(conf.Token, 2*time.Minute)
-	if dead <= membership.DefaultTiming.Dead {
-		return cib.TimingSettings{}
-	}
-	return cib.TimingSettings{DeadAfter: fmt.Sprintf("%dms", dead.Milliseconds()), QuorumTimeout: fmt.Sprintf("%dms", 3*dead.Milliseconds())}
-}
-
 // firstDocument is what Quorate is formed with: corosync's nodes in their order, and nothing that could run.
 func firstDocument(conf *corosync.Config, members []member) *cib.Document {
 	doc := &cib.Document{}
-	doc.Config.Cluster = cib.ClusterSettings{Timing: timingOf(conf), Ports: cib.PortSettings{Datagram: datagramPort(conf)}}
+	doc.Config.Cluster = cib.ClusterSettings{Links: linksOf(conf), Timing: timingOf(conf), Ports: cib.PortSettings{Datagram: datagramPort(conf)}}
 	for _, m := range members {
 		doc.Config.Nodes = append(doc.Config.Nodes, cib.Node{ID: fmt.Sprint(m.ID), Name: m.Name})
 	}
@@ -47,10 +38,13 @@ func firstDocument(conf *corosync.Config, members []member) *cib.Document {
 
 // imported is Quorate's present document with Pacemaker's configuration. The maintenance of a handover does not go along.
 // disk is that of sbd, if there is one.
-func imported(now, theirs *cib.Document, disk string) (*cib.Document, error) {
+func imported(now, theirs *cib.Document, conf *corosync.Config, disk string) (*cib.Document, error) {
 	doc, _ := cib.Import(theirs)
 	doc = cib.WithoutPositions(doc)
 	cib.DeleteValue(doc.Config.Properties, maintenanceMode)
+	if startsAlone(conf) {
+		cib.SetValue(&doc.Config, &doc.Config.Properties, cib.BootstrapSet, waitForAll, "false")
+	}
 	toFenceDisk(&doc.Config, disk)
 	nodes := slices.Clone(now.Config.Nodes)
 	for i := range nodes {
@@ -243,6 +237,16 @@ func inspectBack(st *command.State, members []member, nodes []steps.Node) (f Fin
 	}
 	if options.Enabled(st.Document, time.Now(), maintenanceMode) {
 		f.add(Blocks, "cluster properties", "crm maintenance off", "the cluster is in maintenance, which the way back would end")
+	}
+	return f
+}
+
+// withoutPacemaker finds the nodes to which there is no way back.
+func withoutPacemaker(nodes []steps.Node) (f Findings) {
+	for _, n := range nodes {
+		if n.NoPacemaker {
+			f.add(Blocks, "node "+n.Name, "install Pacemaker and corosync there again, with their units masked, and keep quorate-core", "Pacemaker is not installed there: the package quorate replaces it")
+		}
 	}
 	return f
 }

@@ -97,7 +97,8 @@ func (s *Shell) inspectLive(c *call, history bool) (migrate.Findings, *migrate.H
 }
 
 func (s *Shell) printFindings(f migrate.Findings) {
-	heads := map[string]string{migrate.Blocks: "Blocks the move", migrate.Differs: "Will differ", migrate.Translated: "Is translated", migrate.Kept: "Is kept"}
+	heads := map[string]string{migrate.Blocks: "Blocks the move", migrate.Differs: "Will differ", migrate.Translated: "Is translated", migrate.Kept: "Is kept",
+		migrate.Unchecked: "Was not checked", migrate.Unneeded: "Is not needed"}
 	for _, kind := range migrate.Kinds {
 		for i, x := range f.Of(kind) {
 			if i == 0 {
@@ -109,7 +110,11 @@ func (s *Shell) printFindings(f migrate.Findings) {
 			}
 		}
 	}
-	if len(f.Of(migrate.Blocks)) == 0 {
+	switch {
+	case len(f.Of(migrate.Blocks)) > 0:
+	case len(f.Of(migrate.Unchecked)) > 0:
+		s.printf("Nothing blocks the move, as far as it was checked.\n")
+	default:
 		s.printf("Nothing blocks the move.\n")
 	}
 }

@@ -1,9 +1,10 @@
 // Package corosync reads the corosync.conf of corosync 2 and 3, as corosync.conf(5) and votequorum(5) describe it.
 //
-// It keeps what a move to Quorate needs, and passes over other settings. It resolves no host name.
+// It interprets what a move to Quorate needs, and lists all settings. It resolves no host name.
 package corosync
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -28,14 +29,24 @@ type Config struct {
 	Nodes []Node
 	// IPVersion is ipv4, ipv6, ipv4-6 or ipv6-4: the addresses that host names stand for, in order of preference.
 	IPVersion string
-	// Token is the token timeout if the file sets one, and 0 otherwise.
+	// Token is the timeout that follows from token and token_coefficient, or 0 if the file leaves it to the defaults.
 	Token time.Duration
 	// Ports are the UDP ports that the file names.
 	Ports []int
-	// Quorum has the settings of the quorum section, in the order of the file.
-	Quorum []Setting
-	// Device is the line on which a quorum device is configured; 0 = there is none.
-	Device int
+	// Priorities are those of knet_link_priority, by the number of the link.
+	Priorities [maxLinks]int
+	// Settings are all lines in the order of the file, with their sections before the key, as in "totem.token".
+	Settings []Setting
+}
+
+// Get returns the setting that counts for a key such as "totem.token", which is the last. Its Line is 0 if there is none.
+func (c *Config) Get(key string) Setting {
+	for _, s := range slices.Backward(c.Settings) {
+		if s.Key == key {
+			return s
+		}
+	}
+	return Setting{}
 }
 
 // Node is one node of the nodelist.
@@ -97,18 +108,11 @@ func Parse(data []byte) (*Config, error) {
 	if len(top.named("totem")) == 0 {
 		return nil, errorf(0, "there is no totem section")
 	}
-	c := &Config{}
+	c := &Config{Settings: top.all("")}
+	slices.SortFunc(c.Settings, func(a, b Setting) int { return a.Line - b.Line })
 	for _, totem := range top.named("totem") {
 		if err := c.readTotem(totem); err != nil {
 			return nil, err
-		}
-	}
-	for _, quorum := range top.named("quorum") {
-		c.Quorum = append(c.Quorum, quorum.settings...)
-		for _, device := range quorum.named("device") {
-			if len(device.settings)+len(device.sections) > 0 { // pcs may leave an empty one
-				c.Device = device.line
-			}
 		}
 	}
 	taken := map[string]int{}
@@ -121,7 +125,51 @@ func Parse(data []byte) (*Config, error) {
 			c.Nodes = append(c.Nodes, n)
 		}
 	}
+	if err := c.readToken(); err != nil {
+		return nil, err
+	}
 	return c, nil
+}
+
+// Defaults of corosync 3, in milliseconds.
+const (
+	defaultToken       = 3000
+	defaultCoefficient = 650
+)
+
+// readToken adds the coefficient to the token for each node after the second.
+func (c *Config) readToken() error {
+	token, coefficient, chosen := uint64(defaultToken), uint64(defaultCoefficient), false
+	more := uint64(max(len(c.Nodes)-2, 0))
+	if s := c.Get("totem.token"); s.Line != 0 {
+		ms, err := s.number(0, 1<<32-1)
+		if err != nil {
+			return err
+		}
+		token, chosen = cmp.Or(ms, token), ms > 0
+	}
+	if s := c.Get("totem.token_coefficient"); s.Line != 0 {
+		var err error
+		if coefficient, err = s.number(0, 1<<32-1); err != nil {
+			return err
+		}
+		chosen = chosen || more > 0
+	}
+	if chosen {
+		c.Token = time.Duration(min(token+more*coefficient, 1<<32-1)) * time.Millisecond
+	}
+	return nil
+}
+
+// all lists the settings of a section and of those in it, with the prefix and their sections before their keys.
+func (s *section) all(prefix string) (list []Setting) {
+	for _, x := range s.settings {
+		list = append(list, Setting{x.Line, prefix + x.Key, x.Value})
+	}
+	for _, inner := range s.sections {
+		list = append(list, inner.all(prefix+inner.name+".")...)
+	}
+	return list
 }
 
 func parseSections(data []byte) (*section, error) {
@@ -194,29 +242,37 @@ func (c *Config) readTotem(totem *section) error {
 				return errorf(s.Line, "ip_version is %.40q, expected ipv4, ipv6, ipv4-6 or ipv6-4", s.Value)
 			}
 			c.IPVersion = s.Value
-		case "token":
-			ms, err := s.number(0, 1<<32-1)
-			if err != nil {
-				return err
-			}
-			c.Token = time.Duration(ms) * time.Millisecond
 		}
 	}
 	if c.IPVersion == "" {
 		c.IPVersion = "ipv4-6" // Any family that all nodes have will do, and few names lack an address of IPv4.
 	}
 	for _, card := range totem.named("interface") {
-		for _, s := range card.settings {
-			if s.Key != "mcastport" {
-				continue
-			}
-			port, err := s.number(0, 1<<16-1)
-			if err != nil {
-				return err
-			}
-			c.Ports = append(c.Ports, int(port))
+		if err := c.readInterface(card); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+func (c *Config) readInterface(card *section) error {
+	var link, priority, port uint64
+	for _, s := range card.settings {
+		var err error
+		switch s.Key {
+		case "linknumber", "ringnumber":
+			link, err = s.number(0, maxLinks-1)
+		case "knet_link_priority":
+			priority, err = s.number(0, 255)
+		case "mcastport":
+			port, err = s.number(0, 1<<16-1)
+			c.Ports = append(c.Ports, int(port))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	c.Priorities[link] = int(priority)
 	return nil
 }
 

@@ -55,17 +55,23 @@ const version2 = "totem {\r\n transport: udpu\r\n rrp_mode: passive\r\n}\r\nnode
 func TestParse(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]*Config{
-		version3: {Name: "billing", IPVersion: "ipv6-4", Token: 10 * time.Second, Ports: []int{5415}, Device: 30,
-			Quorum: []Setting{{29, "provider", "corosync_votequorum"}},
+		version3: {Name: "billing", IPVersion: "ipv6-4", Token: 10 * time.Second, Ports: []int{5415},
 			Nodes: []Node{
 				{Line: 13, Name: "alpha", ID: 7, Votes: 1, Links: []Link{{0, "alpha.example.org"}, {1, "fd00::1"}}},
 				{Line: 20, Name: "beta", ID: 5, Votes: 2, Links: []Link{{0, "beta.example.org"}, {1, "fd00::2"}}}}},
-		"\ufeff" + version2: {IPVersion: "ipv4-6", Quorum: []Setting{{11, "two_node", "1"}},
+		"\ufeff" + version2: {IPVersion: "ipv4-6",
 			Nodes: []Node{{Line: 6, Votes: 1, Links: []Link{{0, "alpha"}}}}},
 		"# caf\xe9\ntotem {\ninterface {\nbindnetaddr: 192.0.2.0\nmcastaddr: 239.255.1.1\n}\n}\n": {IPVersion: "ipv4-6"},
 	} {
-		if got, err := Parse([]byte(text)); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("Parse(%.30q) = %+v, %v, want %+v", text, got, err, want)
+		got, err := Parse([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if host := got.Get("quorum.device.net.host"); text == version3 && (len(got.Settings) != 19 || host != Setting{33, "quorum.device.net.host", "192.0.2.9"}) {
+			t.Errorf("Settings = %+v", got.Settings)
+		}
+		if got.Settings = nil; !reflect.DeepEqual(got, want) {
+			t.Errorf("Parse(%.30q) = %+v, want %+v", text, got, want)
 		}
 	}
 }
@@ -81,7 +87,7 @@ func TestParse_Refusals(t *testing.T) {
 		{"t\x00o\x00", "line 1: this is no text"},
 		{strings.Repeat("a {\n", 99), "line 17: sections are nested"},
 		{strings.Repeat("#", MaxSize+1), "more than"},
-		{with("token: 10000", "token: 10s"), "line 5: token is"},
+		{with("token: 10000", "token: 10s"), "line 5: totem.token is"},
 		{with("ipv6-4", "6"), "line 6: ip_version is"},
 		{with("nodeid: 5", "nodeid: 07"), "line 24: nodeid 07 is that of another node, on line 17"},
 		{with("nodeid: 5", "nodeid: 0"), "line 24: nodeid is"},

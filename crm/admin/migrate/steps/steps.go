@@ -86,6 +86,8 @@ type Node struct {
 
 	// Pacemaker and Corosync say that these units are not stopped; sbd counts as part of corosync. Masked says that neither can start.
 	Pacemaker, Corosync, Masked bool
+	// NoPacemaker says that Pacemaker is not installed, as after the package quorate has replaced it.
+	NoPacemaker bool
 	// Tools says that the tools in /usr/sbin are Quorate's.
 	Tools bool
 	// Sbd says that the node has a watchdog to hand over, and SbdActive that sbd runs.
