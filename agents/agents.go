@@ -80,6 +80,22 @@ func ParseRef(text string) (Ref, error) {
 	return r, nil
 }
 
+// PluginFolder is the folder of cluster-glue's external plugins, and the beginning of their types, as in external/ec2.
+const PluginFolder = "external"
+
+// PluginRoots returns where distributions put PluginFolder.
+func PluginRoots() []string {
+	return []string{"/usr/lib64/stonith/plugins", "/usr/lib/stonith/plugins"}
+}
+
+// Plugin returns the name of the external plugin of cluster-glue that a reference names. For any other it returns the type, and false.
+func (r Ref) Plugin() (name string, is bool) {
+	if r.Class != ClassFence {
+		return r.Type, false
+	}
+	return strings.CutPrefix(r.Type, PluginFolder+"/")
+}
+
 // Validate reports whether the reference can name an agent at all. It knows nothing of files.
 func (r Ref) Validate() error {
 	switch r.Class {
@@ -92,7 +108,8 @@ func (r Ref) Validate() error {
 		if r.Provider != "" {
 			return fmt.Errorf("agent %q: class %s has no provider: %w", r.String(), r.Class, ErrName)
 		}
-		return ValidateName("agent type", r.Type)
+		name, _ := r.Plugin()
+		return ValidateName("agent type", name)
 	case ClassSystemd, ClassService:
 		if r.Provider != "" {
 			return fmt.Errorf("agent %q: class %s has no provider: %w", r.String(), r.Class, ErrName)

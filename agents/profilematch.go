@@ -15,7 +15,10 @@ func Confinable(class string) bool {
 // ProfileMatches reports whether a profile with these patterns is for an instance of a resource. No patterns match all.
 func ProfileMatches(agentPatterns, resourcePatterns []string, agent Ref, instance string) bool {
 	among := func(patterns []string, name string) bool {
-		return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool { ok, _ := path.Match(p, name); return ok })
+		return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool {
+			ok, _ := path.Match(strings.ReplaceAll(p, "/", " "), strings.ReplaceAll(name, "/", " ")) // so that * also matches external/ec2
+			return ok
+		})
 	}
 	resource, _, _ := strings.Cut(instance, ":")
 	return Confinable(agent.Class) && among(agentPatterns, agent.String()) && among(resourcePatterns, resource)

@@ -84,7 +84,7 @@ func CapabilitiesOf(m *agents.Metadata) Capabilities {
 	has := func(op Action) bool { _, ok := m.Action(agents.Operation(op)); return ok }
 	c := Capabilities{NoReboot: !has(Reboot), List: has(List), Status: has(Status) && m.Name != SbdAgent}
 	for _, name := range [...]string{"port", "plug"} {
-		if _, ok := m.Parameter(name); ok {
+		if _, ok := m.Parameter(name); ok && !strings.HasPrefix(m.Name, agents.PluginFolder+"/") { // a plugin gets the node as an argument
 			c.Argument = name
 		}
 	}

@@ -49,7 +49,7 @@ func newWatch(p Paths, cfg *Config, launcher *subprocess.Launcher) *integrity.Wa
 		w.Settle = 0
 		return w
 	}
-	w.Paths = append(w.Paths, "/usr/lib/ocf/resource.d", "/usr/lib/ocf/lib", "/usr/sbin/fence_*", "/usr/lib/systemd/system/quorated.service", "/etc/systemd/system/quorated.service*")
+	w.Paths = append(w.Paths, "/usr/lib/ocf/resource.d", "/usr/lib/ocf/lib", "/usr/sbin/fence_*", "/usr/lib*/stonith/plugins/external/*", "/usr/lib/systemd/system/quorated.service", "/etc/systemd/system/quorated.service*")
 	if _, err := os.Stat(w.Packages); err != nil {
 		w.Ask = askRPM(launcher)
 	}

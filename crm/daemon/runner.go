@@ -423,7 +423,11 @@ func newRunner(p Paths, cfg *Config, launcher *subprocess.Launcher, log *audit.Q
 	if err != nil {
 		return nil, err
 	}
-	fenceAgent, err := device.New(device.Config{Launcher: launcher, Directories: fenceDirs, Host: host})
+	plugins, err := dirs(agents.PluginRoots())
+	if err != nil {
+		return nil, err
+	}
+	fenceAgent, err := device.New(device.Config{Launcher: launcher, Directories: fenceDirs, Plugins: plugins, Host: host})
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,6 @@
 // Package device runs fence agents: programs named fence_NAME which are given everything, passwords too, as
 // NAME=VALUE lines on standard input, and never on the command line. It is the agent class "stonith" of the
-// runner.
+// runner. The external plugins of cluster-glue belong to that class, too (plugin.go).
 //
 // It decides nothing about fencing: whom, when, in which order and how often is for package fencing. It
 // checks the program file as agents/subprocess does for all agents, writes the input, and returns what the agent
@@ -24,6 +24,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"regexp"
 	"slices"
@@ -55,9 +56,11 @@ type Config struct {
 	Launcher *subprocess.Launcher
 	// Directories hold fence_NAME; the first in which an agent is found wins.
 	Directories []*subprocess.Directory
-	Host        agents.Host
-	User        *subprocess.Credential // nil = as this process
-	Grace       time.Duration          // SIGTERM to SIGKILL; 0 = the launcher's default
+	// Plugins hold external/NAME, and are searched for those after Directories.
+	Plugins []*subprocess.Directory
+	Host    agents.Host
+	User    *subprocess.Credential // nil = as this process
+	Grace   time.Duration          // SIGTERM to SIGKILL; 0 = the launcher's default
 }
 
 // Agent is the class of fence agents.
@@ -92,13 +95,20 @@ func (a *Agent) find(ref agents.Ref) (subprocess.Program, error) {
 	if err := ref.Validate(); err != nil {
 		return subprocess.Program{}, fmt.Errorf("%w: %w", subprocess.ErrRefused, err)
 	}
+	if name, is := ref.Plugin(); is {
+		return a.findPlugin(ref, name)
+	}
 	if !strings.HasPrefix(ref.Type, prefix) {
 		// The directory holds every other program of the system, too.
 		return subprocess.Program{}, fmt.Errorf("agent %s: %w: the name of a fence agent begins with %s", ref, subprocess.ErrRefused, prefix)
 	}
+	return findIn(a.cfg.Directories, ref, ref.Type)
+}
+
+func findIn(dirs []*subprocess.Directory, ref agents.Ref, path ...string) (subprocess.Program, error) {
 	var searched []string
-	for _, d := range a.cfg.Directories {
-		p, err := d.Find(ref.Type)
+	for _, d := range dirs {
+		p, err := d.Find(path...)
 		if !errors.Is(err, subprocess.ErrNotFound) {
 			return p, err
 		}
@@ -118,12 +128,8 @@ func action(op agents.Operation, params map[string]string) string {
 	return string(op)
 }
 
-// input writes the text for the agent's standard input. Values of several lines would be read as further
-// parameters, so they are refused.
-func input(action string, params map[string]string, secrets map[string]agents.Secret) ([]byte, error) {
-	if err := agents.ValidateName("fence action", action); err != nil {
-		return nil, err
-	}
+// agentParameters are the parameters that are for the agent, with the values of the secrets.
+func agentParameters(params map[string]string, secrets map[string]agents.Secret) map[string]string {
 	all := make(map[string]string, len(params)+len(secrets))
 	for name, value := range params {
 		if !strings.HasPrefix(name, "pcmk_") {
@@ -136,6 +142,16 @@ func input(action string, params map[string]string, secrets map[string]agents.Se
 	// The action is decided here alone. "option" is its name of old, which agents still know.
 	delete(all, "action")
 	delete(all, "option")
+	return all
+}
+
+// input writes the text for the agent's standard input. Values of several lines would be read as further
+// parameters, so they are refused.
+func input(action string, params map[string]string, secrets map[string]agents.Secret) ([]byte, error) {
+	if err := agents.ValidateName("fence action", action); err != nil {
+		return nil, err
+	}
+	all := agentParameters(params, secrets)
 	var text strings.Builder
 	fmt.Fprintf(&text, "action=%s\n", action)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -171,11 +187,15 @@ func (a *Agent) Run(ctx context.Context, req agents.Request, secrets map[string]
 	default:
 		return agents.Refused(req, agents.StatusNotSupported, agents.RCUnimplemented, fmt.Sprintf("fence agents have no operation %q", req.Operation)), agents.Execution{}
 	}
-	text, err := input(action(req.Operation, req.Params), req.Params, secrets)
+	spec, err := a.spec(ctx, &req, program, secrets)
 	if err != nil {
 		return agents.Refused(req, agents.StatusInvalid, agents.RCInvalidParameter, err.Error()), agents.Execution{}
 	}
-	spec := subprocess.Spec{Env: environment(a.cfg.Host), Stdin: text, User: a.cfg.User, Grace: a.cfg.Grace}
+	var hosts *hostList
+	if _, isPlugin := req.Agent.Plugin(); isPlugin && req.Operation == agents.OpList {
+		hosts = &hostList{}
+		spec.Output = hosts
+	}
 	began := time.Now()
 	res, exe := a.cfg.Launcher.RunAgent(ctx, req, program, spec, secrets, output)
 	for tries := monitorTries(&req); tries > 1 && res.Status == agents.StatusDone && res.RC != agents.RCOK; tries-- {
@@ -189,7 +209,19 @@ func (a *Agent) Run(ctx context.Context, req agents.Request, secrets map[string]
 	if res.Reason == "" && res.Status == agents.StatusDone && res.RC != agents.RCOK && !(req.Operation == agents.OpStatus && res.RC == StatusOff) {
 		res.Reason = reason(res.Output)
 	}
+	if hosts != nil && res.Status == agents.StatusDone && res.RC == agents.RCOK {
+		res.Output = hosts.lines(secrets)
+	}
 	return res, exe
+}
+
+// spec says how the agent is called for a request.
+func (a *Agent) spec(ctx context.Context, req *agents.Request, program subprocess.Program, secrets map[string]agents.Secret) (subprocess.Spec, error) {
+	if _, isPlugin := req.Agent.Plugin(); isPlugin {
+		return a.pluginSpec(ctx, req, program, secrets)
+	}
+	text, err := input(action(req.Operation, req.Params), req.Params, secrets)
+	return subprocess.Spec{Env: environment(a.cfg.Host), Stdin: text, User: a.cfg.User, Grace: a.cfg.Grace}, err
 }
 
 // logPrefix is what the library of the fence agents puts before its messages.
@@ -246,6 +278,9 @@ func (a *Agent) Metadata(ctx context.Context, ref agents.Ref) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, isPlugin := ref.Plugin(); isPlugin {
+		return a.pluginMetadata(ctx, ref, program)
+	}
 	// On standard input as all else: some agents know no options, all know this.
 	return a.metadata.Get(ctx, a.cfg.Launcher, ref, program, subprocess.Spec{
 		Env: environment(a.cfg.Host.Unprivileged()), Stdin: []byte("action=metadata\n"), User: a.cfg.User, Grace: a.cfg.Grace,
@@ -266,7 +301,13 @@ func (a *Agent) metadataResult(ctx context.Context, req agents.Request) agents.R
 // List implements agents.Agent.
 func (a *Agent) List(ctx context.Context) ([]agents.Ref, error) {
 	var list []agents.Ref
-	for _, d := range a.cfg.Directories {
+	add := func(e fs.DirEntry, kind string) {
+		ref := agents.Ref{Class: agents.ClassFence, Type: kind}
+		if info, err := e.Info(); err == nil && ref.Validate() == nil && !info.IsDir() && (!info.Mode().IsRegular() || info.Mode().Perm()&0o111 != 0) {
+			list = append(list, ref)
+		}
+	}
+	for _, d := range slices.Concat(a.cfg.Directories, a.cfg.Plugins) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -274,13 +315,16 @@ func (a *Agent) List(ctx context.Context) ([]agents.Ref, error) {
 		if err != nil {
 			return nil, err
 		}
+		plugins, _ := d.Entries(agents.PluginFolder) // most have no such folder
 		for _, e := range entries {
-			ref := agents.Ref{Class: agents.ClassFence, Type: e.Name()}
-			info, err := e.Info()
-			if err != nil || !strings.HasPrefix(e.Name(), prefix) || ref.Validate() != nil || info.IsDir() || info.Mode().IsRegular() && info.Mode().Perm()&0o111 == 0 {
-				continue
+			if strings.HasPrefix(e.Name(), prefix) {
+				add(e, e.Name())
 			}
-			list = append(list, ref)
+		}
+		for _, e := range plugins {
+			if e.Name() != sbdPlugin {
+				add(e, agents.PluginFolder+"/"+e.Name())
+			}
 		}
 	}
 	slices.SortFunc(list, func(x, y agents.Ref) int { return strings.Compare(x.Type, y.Type) })

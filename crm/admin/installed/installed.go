@@ -196,6 +196,13 @@ func (a Agents) Validate(ctx context.Context, ref agents.Ref, resource, level st
 
 // File is the program of an OCF or fence agent. For one that is not installed it is where the distribution would put it.
 func (a Agents) File(ref agents.Ref) string {
+	if _, isPlugin := ref.Plugin(); isPlugin {
+		for _, root := range agents.PluginRoots() {
+			if _, err := os.Lstat(filepath.Join(root, ref.Type)); err == nil {
+				return filepath.Join(root, ref.Type)
+			}
+		}
+	}
 	if ref.Class == agents.ClassFence {
 		return filepath.Join(FenceDir, ref.Type)
 	}
@@ -216,6 +223,9 @@ func (a Agents) environment(file, resource string) []string {
 // run runs an agent in a process group of its own. Its file must belong to root or to the caller and must not be
 // writable by others.
 func run(ctx context.Context, file string, env []string, input string, args ...string) (Answer, error) {
+	if filepath.Base(filepath.Dir(file)) == agents.PluginFolder && input != "" {
+		return Answer{}, admin.Failf("agent-failed", "%s is a plugin of cluster-glue, which only a running node can ask", file)
+	}
 	if filepath.Dir(file) == FenceDir && !strings.HasPrefix(filepath.Base(file), "fence_") {
 		return Answer{}, fmt.Errorf("%s is no fence agent: %w", file, os.ErrNotExist) // the folder has reboot, too
 	}

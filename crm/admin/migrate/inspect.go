@@ -196,8 +196,8 @@ func (f *Findings) resources(c *model.Cluster) {
 			f.add(Blocks, where, "use an agent of another class", "Quorate runs no agents of the class %s", r.Class)
 		case r.FenceDevice && r.Type == "fence_watchdog":
 			f.add(Blocks, where, "remove it, and run sbd on all nodes", "Quorate relies on the watchdogs of all nodes, or of none")
-		case r.FenceDevice && !strings.HasPrefix(r.Type, "fence_"):
-			f.add(Blocks, where, "use one of fence-agents, such as fence_ipmilan", "Quorate does not run %s, a plugin of cluster-glue", r.Type)
+		case r.FenceDevice && !strings.HasPrefix(r.Type, "fence_") && !strings.HasPrefix(r.Type, agents.PluginFolder+"/"):
+			f.add(Blocks, where, "use one of fence-agents, such as fence_ipmilan", "Quorate does not run %s, a compiled plugin of cluster-glue", r.Type)
 		case r.FenceDevice && (r.Meta["provides"] == "unfencing" || r.Type == "fence_scsi" || r.Type == "fence_mpath"):
 			f.add(Blocks, where, "fence with a power switch, or "+stayRemedy, "the state of unfencing cannot be handed over, so services would be restarted")
 		case slices.Contains([]string{"lvmlockd", "clvm", "o2cb"}, r.Type):

@@ -95,7 +95,7 @@ func TestInspectFiles_Blocks(t *testing.T) {
 		return []string{`<nvpair id="p"`, `<nvpair id="q" name="` + name + `" value="` + value + `"/><nvpair id="p"`}
 	}
 	for want, replacements := range map[string][]string{
-		"":                            nil,
+		"":                            resource(`<primitive id="r" class="stonith" type="external/ec2"/>`),
 		"model: a quorum device":      {"two_node: 1", "two_node: 1\ndevice {\nmodel: net\n}"},
 		"it has no nodelist":          {"nodelist", "other"},
 		"beta has 2 votes":            {"nodeid: 5", "nodeid: 5\nquorum_votes: 2"},
@@ -112,7 +112,7 @@ func TestInspectFiles_Blocks(t *testing.T) {
 		"DRBD is in sync":             {"<constraints/>", `<constraints><rsc_location id="drbd-fence-by-handler-r0" rsc="db" node="beta" score="-INFINITY"/></constraints>`},
 		"DLM":                         resource(`<primitive id="r" class="ocf" provider="heartbeat" type="lvmlockd"/>`),
 		"it has 2 disks":              resource(sbdDevice("external/sbd", "sbd_device", "/dev/a;/dev/b")),
-		"a plugin of cluster-glue":    resource(`<primitive id="r" class="stonith" type="external/ipmi"/>`),
+		"a compiled plugin":           resource(`<primitive id="r" class="stonith" type="apcmaster"/>`),
 		"the state of unfencing":      resource(`<primitive id="r" class="stonith" type="fence_scsi"/>`),
 		"would leave it out":          resource(`<primitive id="r" class="nagios" type="check_tcp"/>`),
 	} {
