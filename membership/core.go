@@ -40,7 +40,8 @@ type storedRow struct {
 }
 
 type linkState struct {
-	link link.Link
+	link   link.Link
+	stream streamHealth
 	// The newest heartbeat received: its "sent" field and the instant, for the echo.
 	echo   uint64
 	echoAt Instant
@@ -128,6 +129,7 @@ type Core struct {
 	pause      detector.Pause
 
 	nextBeat, lastBeat Instant
+	nextProbe          Instant
 	beaten             bool
 	seq                uint64        // of the last heartbeats; one count for all, since a peer that is dropped and taken up again remembers its last
 	pace               time.Duration // time between heartbeats now
@@ -146,6 +148,7 @@ type Core struct {
 	shown       [2][]NodeID // Together and Isolate as of the last ViewChanged
 	shownOut    bool
 	heartbeats  []OutHeartbeat
+	probes      []Probe
 	events      []Event
 	rowsScratch []byte
 	steady      bool // all peers but workers are reachable, and in the set that goes on
@@ -218,10 +221,13 @@ func (c *Core) adopt(cfg Config) {
 		use := m.Links & self.Links
 		for l := LinkID(0); l < MaxLinks; l++ {
 			if use.Has(l) && !p.use.Has(l) {
-				p.links[l] = linkState{link: link.New(p.cfg, c.now)}
+				p.links[l] = linkState{link: link.New(p.cfg, c.now), stream: streamHealth{noHeartbeatsAt: c.now}}
 			}
 		}
 		p.use, p.used = use, use.IDs()
+		if len(p.used) == 1 {
+			p.links[p.used[0]].stream.works(c.now) // it is not probed any more
+		}
 		peers = append(peers, p)
 	}
 	c.peers = peers
@@ -312,6 +318,7 @@ func (c *Core) advance(now Instant) {
 	for _, p := range c.peers {
 		for _, l := range p.used {
 			p.links[l].link.Excuse(c.now, late)
+			p.links[l].stream.behindAt = p.links[l].stream.behindAt.Add(late)
 		}
 		// All waiting begins again: the reasons for it may be in the sockets.
 		p.oneWayAt, p.noStreamAt, p.elsewhereAt, p.deafPause = c.now, c.now, c.now, 0
@@ -388,6 +395,7 @@ func (c *Core) finish() {
 	c.decide()
 	if !c.gone && !c.now.Before(c.nextBeat) && len(c.peers) > 0 {
 		c.beat()
+		c.probe()
 	}
 	if len(c.peers) == 0 && c.goodbyes > 0 {
 		c.goodbyes, c.gone = 0, true
@@ -426,7 +434,7 @@ func (c *Core) HasReady() bool { return len(c.heartbeats) > 0 || len(c.events) >
 
 // Ready returns what is to be done since it was called last.
 func (c *Core) Ready() Output {
-	o := Output{Heartbeats: c.heartbeats, Events: c.events, Gone: c.gone}
-	c.heartbeats, c.events = nil, nil
+	o := Output{Heartbeats: c.heartbeats, Probes: c.probes, Events: c.events, Gone: c.gone}
+	c.heartbeats, c.probes, c.events = nil, nil, nil
 	return o
 }

@@ -27,5 +27,7 @@
 //
 // A member that is heard but takes no part in the log, as its owner finds out ([Core.SetPart]), is cut like one without a stream.
 //
+// The streams to a peer with several links are probed ([Output.Probes]). The route leaves a link whose stream does not answer while another does.
+//
 // The form of a heartbeat is described at the type heartbeat.
 package membership

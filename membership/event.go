@@ -132,6 +132,13 @@ type RouteChanged struct {
 	OK   bool
 }
 
+// StreamChanged says that a link which passes heartbeats has a fault of its stream, another one, or none any more.
+type StreamChanged struct {
+	Node  NodeID
+	Link  LinkID
+	Fault StreamFault
+}
+
 // Deaf: a stream to the peer is open, but heartbeats do not go both ways. Perhaps one side lacks the keys of the datagrams: a new
 // stream brings new ones. It is told again, ever more rarely, while that lasts.
 type Deaf struct{ Node NodeID }
@@ -147,6 +154,7 @@ func (NodeChanged) event()   {}
 func (NodeRestarted) event() {}
 func (LinkChanged) event()   {}
 func (RouteChanged) event()  {}
+func (StreamChanged) event() {}
 func (Deaf) event()          {}
 func (SelfPaused) event()    {}
 func (ViewChanged) event()   {}
@@ -162,6 +170,8 @@ type OutHeartbeat struct {
 type Output struct {
 	// Heartbeats to send, at once. They may be dropped.
 	Heartbeats []OutHeartbeat
+	// Probes to send on streams. One that is still unanswered need not be sent again.
+	Probes []Probe
 	// Events in the order in which they happened.
 	Events []Event
 	// Gone: the goodbye was sent often enough; the process may end.
@@ -227,6 +237,7 @@ type LinkView struct {
 	State   link.State
 	Quality link.Quality
 	Heard   Instant // when a heartbeat came last; 0 = none did
+	Fault   StreamFault
 }
 
 // Member returns what is known of a peer; false when it is no member, or is this node itself.

@@ -64,7 +64,8 @@ func (c *Core) watch(p *peer) {
 			}
 		}
 	}
-	c.reroute(p, back)
+	c.watchStreams(p, both)
+	c.reroute(p, p.usable(back))
 }
 
 // listen tells when heartbeats do not go both ways although a stream is open.
@@ -81,14 +82,15 @@ func (c *Core) listen(p *peer, both bool) {
 	}
 }
 
-// reroute chooses the link to a peer among those on which it hears this node.
-func (c *Core) reroute(p *peer, back LinkSet) {
+// reroute chooses the link to a peer among the usable ones.
+func (c *Core) reroute(p *peer, usable LinkSet) {
 	var cands [MaxLinks]link.Candidate
 	n := 0
 	for _, l := range p.used {
-		if back.Has(l) {
+		if usable.Has(l) {
 			lk := &p.links[l].link
-			cands[n] = link.Candidate{ID: l, State: lk.State(), Quality: lk.Quality(), Avoided: lk.Avoided(c.now), Rank: c.cfg.Ranks[l]}
+			avoided := lk.Avoided(c.now) || c.now.Before(p.links[l].stream.avoidUntil)
+			cands[n] = link.Candidate{ID: l, State: lk.State(), Quality: lk.Quality(), Avoided: avoided, Rank: c.cfg.Ranks[l]}
 			n++
 		}
 	}

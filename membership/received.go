@@ -26,6 +26,9 @@ func (c *Core) StreamUp(id NodeID, l LinkID, now Instant) {
 		p.back = p.back || p.streams == 0 && p.flags&flagGoodbye != 0
 		p.streams = p.streams.With(l)
 		p.noStream, p.reset = false, false
+		if p.use.Has(l) {
+			p.links[l].stream.works(c.now)
+		}
 	}
 	c.finish()
 }

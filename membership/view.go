@@ -19,7 +19,7 @@ func (c *Core) View() View {
 			Losses: p.losses, Unbroken: p.unbroken, Stream: p.streams != 0, Closed: p.reset, HearsUs: c.hearsUs(p), Route: p.route, HasRoute: p.hasRoute,
 		}
 		for _, l := range p.used {
-			links = append(links, LinkView{Link: l, State: p.links[l].link.State(), Quality: p.links[l].link.Quality(), Heard: p.links[l].link.Heard()})
+			links = append(links, LinkView{Link: l, State: p.links[l].link.State(), Quality: p.links[l].link.Quality(), Heard: p.links[l].link.Heard(), Fault: p.links[l].stream.fault})
 		}
 		n.Links = slices.Clip(links[from:])
 		v.Members = append(v.Members, n)

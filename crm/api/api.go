@@ -485,10 +485,14 @@ type PeerLink struct {
 	Loss    float64       `json:"loss"` // 0 to 1
 	InUse   bool          `json:"in_use,omitempty"`
 	MTU     int           `json:"mtu,omitempty"` // of the way there, as the kernel knows it
+	// NoTCP is the cause for which the link passes heartbeats and no TCP. Its state is degraded then.
+	NoTCP string `json:"no_tcp,omitempty"`
 }
 
 // Row is one row of the connectivity matrix: whom a node hears.
 type Row struct {
 	Node  string   `json:"node"`
 	Hears []string `json:"hears"` // node/link
+	// NoTCP has the links of another node that pass heartbeats and no TCP, as that node reports them: the cause by node/link.
+	NoTCP map[string]string `json:"no_tcp,omitempty"`
 }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,9 +21,6 @@ import (
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/transport/keyring"
 )
-
-// listenAgain is how long a listener for other machines that could not be opened waits, such as for its address to come up.
-const listenAgain = 5 * time.Second
 
 // certify signs a certificate for a client on another machine.
 func (d *instance) certify(r api.CertificateRequest) (string, command.Access, error) {
@@ -75,13 +73,14 @@ func (d *instance) certify(r api.CertificateRequest) (string, command.Access, er
 
 // shownToClients is the certificate that this node shows to other machines.
 type shownToClients struct {
-	d         *instance
-	addresses []netip.Addr
+	d  *instance
+	at netip.Addr // of the listener
 
-	mu    sync.Mutex // guards what follows
-	cert  *tls.Certificate
-	by    *keyring.CA // that has signed it; nil = it is that of a member
-	renew time.Time
+	mu        sync.Mutex // guards what follows
+	cert      *tls.Certificate
+	by        *keyring.CA // that has signed it; nil = it is that of a member
+	renew     time.Time
+	addresses []netip.Addr // that it was made for
 }
 
 // get returns the certificate. A node without the CA's key shows that of a member, which names the node and no address.
@@ -90,13 +89,15 @@ func (s *shownToClients) get() (*tls.Certificate, error) {
 	defer s.mu.Unlock()
 	now := time.Now()
 	ca, id := s.d.authority.Identity()
-	if s.cert != nil && s.by == ca && now.Before(s.renew) && !now.Before(s.cert.Leaf.NotBefore) { // the clock may have been set back
+	addresses := ownAddresses(s.at) // some may have come after the listener
+	if s.cert != nil && s.by == ca && slices.Equal(addresses, s.addresses) &&
+		now.Before(s.renew) && !now.Before(s.cert.Leaf.NotBefore) { // the clock may have been set back
 		return s.cert, nil
 	}
 	der := id.Server
 	if ca != nil {
 		var err error
-		if der, err = ca.IssueServer(keyring.Issue{Node: id.ID, Key: &id.Key.PublicKey, Now: now}, s.addresses, rand.Reader); err != nil {
+		if der, err = ca.IssueServer(keyring.Issue{Node: id.ID, Key: &id.Key.PublicKey, Now: now}, addresses, rand.Reader); err != nil {
 			return nil, err
 		}
 	}
@@ -115,7 +116,7 @@ func (s *shownToClients) get() (*tls.Certificate, error) {
 			chain = append(chain, c.Raw)
 		}
 	}
-	s.by = ca
+	s.by, s.addresses = ca, addresses
 	s.cert, s.renew = &tls.Certificate{Certificate: chain, PrivateKey: id.Key, Leaf: leaf}, keyring.RenewAt(leaf)
 	if ca == nil {
 		s.renew = now.Add(authority.RoundTime) // it may come to vote, and is renewed elsewhere
@@ -145,23 +146,22 @@ func ownAddresses(at netip.Addr) []netip.Addr {
 
 // serveAt serves clients on other machines on one address, until ctx ends.
 func (d *instance) serveAt(ctx context.Context, srv *server.Server, at netip.AddrPort) {
+	watch := watchAddresses(d.log)
+	defer watch.close()
 	said := ""
 	for ctx.Err() == nil {
 		l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", at.String())
 		if err == nil {
 			said = ""
 			d.log.Info("other machines are served", "address", l.Addr().String())
-			shown := &shownToClients{d: d, addresses: ownAddresses(at.Addr())}
+			shown := &shownToClients{d: d, at: at.Addr()}
 			err = srv.RunRemote(ctx, l, server.Remote{Cluster: d.id.Cluster, CAs: d.trustedCAs, Certificate: shown.get})
 		}
 		if err != nil && ctx.Err() == nil && err.Error() != said {
 			said = err.Error()
 			d.log.Error("other machines are not served; it is tried again", "address", at.String(), "error", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(listenAgain):
-		}
+		watch.wait(ctx, time.After(listenAgain))
 	}
 }
 

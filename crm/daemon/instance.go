@@ -318,7 +318,6 @@ func (d *instance) runRounds(ctx context.Context) {
 		case <-epoch.C:
 			d.net.refresh()
 		case <-round.C:
-			d.net.again()
 			d.round()
 			d.publishKey(ctx)
 		case <-vouch.C:

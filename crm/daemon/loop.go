@@ -43,6 +43,8 @@ type sender interface {
 	Renew(id membership.NodeID)
 	// Ping finds out whether the streams to a member are dead.
 	Ping(id membership.NodeID)
+	// Probe asks a member for an answer on the stream of one link.
+	Probe(p membership.Probe)
 	// Route has messages to a member take the best link.
 	Route(r node.Route)
 	// MembersChanged tells that addresses, keys or timings may be others.
@@ -289,6 +291,9 @@ func (l *loop) output(ctx context.Context, group *sync.WaitGroup, saves chan<- r
 		}
 		for _, h := range out.Heartbeats {
 			l.net.Heartbeat(h)
+		}
+		for _, p := range out.Probes {
+			l.net.Probe(p)
 		}
 		for _, id := range out.Renew {
 			l.net.Renew(id)

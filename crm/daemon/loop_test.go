@@ -32,6 +32,7 @@ func (beats) Snapshot(context.Context, replica.SnapshotMessage, func(bool)) {}
 func (beats) MembersChanged(*command.State)                                 {}
 func (beats) Renew(membership.NodeID)                                       {}
 func (beats) Ping(membership.NodeID)                                        {}
+func (beats) Probe(membership.Probe)                                        {}
 func (beats) Route(node.Route)                                              {}
 func (beats) Start(agents.Request) error                                    { return nil }
 func (beats) Cancel(string) error                                           { return nil }

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/fips140"
 	"crypto/sha256"
@@ -70,7 +71,10 @@ type network struct {
 	sockets map[membership.LinkID]openSocket
 	group   sync.WaitGroup
 	ctx     context.Context
-	failed  bool // some socket could not be opened: to be tried again
+	failure string // why some socket could not be opened; "" = all are open
+
+	dialFaults map[netip.Addr]string // why the last connection with an address of a member has failed
+	watch      *addressWatch         // is set by Run before apply is called
 }
 
 // layout is where everybody is.
@@ -91,6 +95,7 @@ type openSocket struct {
 func newNetwork(d *instance, known layout) (*network, error) {
 	n := &network{d: d, ids: map[membership.RaftID]membership.NodeID{}, raft: map[membership.NodeID]membership.RaftID{},
 		seen: map[membership.NodeID]membership.Incarnation{}, judged: map[membership.NodeID]membership.Incarnation{}, alarms: map[membership.NodeID][]string{}, up: map[membership.NodeID]bool{}, gone: map[membership.NodeID]bool{}, refused: map[netip.Addr]refused{}, sockets: map[membership.LinkID]openSocket{}}
+	n.dialFaults = map[netip.Addr]string{}
 	var err error
 	if n.shown, err = authority.Credentials(d.id); err != nil {
 		return nil, err
@@ -222,8 +227,10 @@ func (n *network) trustIn(l layout, cas [][]byte) error {
 func (n *network) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	watch := watchAddresses(n.d.log)
+	defer watch.close()
 	n.mu.Lock()
-	n.ctx = ctx
+	n.ctx, n.watch = ctx, watch
 	n.mu.Unlock()
 	ran := make(chan error, 1)
 	go func() { ran <- n.stream.Run(ctx) }()
@@ -233,6 +240,7 @@ func (n *network) Run(ctx context.Context) error {
 		n.group.Wait()
 		return err
 	}
+	n.group.Go(func() { n.followAddresses(ctx, watch) })
 	n.group.Go(func() { n.ask(ctx) })
 	n.group.Go(func() { n.watchRivals(ctx) })
 	err := <-ran
@@ -252,6 +260,7 @@ func (n *network) apply(first bool) error {
 	n.mu.Lock()
 	l := n.layout
 	n.mu.Unlock()
+	var errs, unbound []error
 	var local []stream.LocalLink
 	sockets := map[membership.LinkID]netip.AddrPort{}
 	var peers []stream.Peer
@@ -273,7 +282,7 @@ func (n *network) apply(first bool) error {
 			dp.Addresses[at] = netip.AddrPortFrom(a, l.dgram)
 			if m.Node == n.d.id.ID {
 				if a, err = n.d.config.bound(link); err != nil {
-					n.d.log.Warn("address of a node is not usable", "link", link.Link, "error", err)
+					unbound = append(unbound, err)
 				} else if a != p.Addresses[at].Addr() && first {
 					n.d.log.Info("bind names another address than the one that the others use", "link", link.Link, "bound", a, "address", link.Address)
 				}
@@ -286,7 +295,6 @@ func (n *network) apply(first bool) error {
 			dpeers = append(dpeers, dp)
 		}
 	}
-	var errs []error
 	if err := n.stream.SetLinks(local); err != nil {
 		errs = append(errs, err)
 	}
@@ -301,16 +309,31 @@ func (n *network) apply(first bool) error {
 	}
 	n.stream.SetFormer(formerPeers(&l))
 	err := errors.Join(errs...)
-	n.mu.Lock()
-	n.failed = err != nil
-	n.mu.Unlock()
 	if err != nil && first && !errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return &ConfigError{portError(err)}
 	}
-	if err != nil {
-		n.d.log.Warn("network settings", "error", portError(err))
-	}
+	n.noteFailure(errors.Join(append(unbound, portError(err))...))
 	return nil
+}
+
+// noteFailure keeps what is wrong with the sockets, and logs it when it is news.
+func (n *network) noteFailure(err error) {
+	failure := ""
+	if err != nil {
+		failure = err.Error()
+	}
+	n.mu.Lock()
+	before := n.failure
+	n.failure = failure
+	n.mu.Unlock()
+	switch {
+	case failure == before:
+	case err == nil:
+		n.d.log.Info("the sockets of all links are open")
+	default:
+		n.d.log.Warn("network settings", "error", err)
+		n.watch.wake() // followAddresses begins to try again
+	}
 }
 
 // portError says what to do about a socket that cannot be opened.
@@ -338,7 +361,8 @@ func (n *network) listen(want map[membership.LinkID]netip.AddrPort) error {
 		}
 	}
 	var errs []error
-	for link, at := range want {
+	for _, link := range slices.Sorted(maps.Keys(want)) { // so that the same errors give the same text
+		at := want[link]
 		if _, open := n.sockets[link]; open {
 			continue
 		}
@@ -371,6 +395,7 @@ func (n *network) event(e stream.Event) {
 		n.up[e.Node], n.alarms[e.Node] = true, e.Alarms
 		delete(n.gone, e.Node)
 		n.accepted(e.Node)
+		n.forgetDialFault(e)
 		n.mu.Unlock()
 		if fresh {
 			d.authority.Met(e.Node)
@@ -429,7 +454,10 @@ func (n *network) event(e stream.Event) {
 			return
 		}
 		n.step(e.Node, m, nil)
+	case stream.Answered:
+		d.loop.post(func() { d.loop.n.StreamAnswered(d.loop.now(), e.Node, e.Link) })
 	case stream.Report:
+		n.noteDialFault(e)
 		d.log.Debug("no connection", "remote", e.Remote, "peer", int(e.Node), "error", e.Err, "suppressed", e.Suppressed)
 		n.dismissed(e.Node, e.Err, errDismissed)
 		n.endIfTwin(e.Err)
@@ -705,15 +733,8 @@ func (n *network) Route(r node.Route) {
 	}
 }
 
-// again opens the sockets that could not be opened before, such as those of a link that was not up yet.
-func (n *network) again() {
-	n.mu.Lock()
-	failed := n.failed
-	n.mu.Unlock()
-	if failed {
-		_ = n.apply(false) // it logs what is still wrong
-	}
-}
+// Probe asks a peer for an answer on the stream of one link.
+func (n *network) Probe(p membership.Probe) { n.stream.Probe(p.Node, p.Link) }
 
 // Heartbeat sends a heartbeat.
 func (n *network) Heartbeat(h node.Heartbeat) {
@@ -787,9 +808,12 @@ func (n *network) describe(out *api.Local) {
 			}
 			out.Warnings = append(out.Warnings, n.certificateAlarms(m.Node, out.Peers[i].ClockAhead)...)
 			for j := range out.Peers[i].Links {
-				at := slices.IndexFunc(m.Links, func(l cib.NodeLink) bool { return l.Link == out.Peers[i].Links[j].Link })
-				if at >= 0 {
-					out.Peers[i].Links[j].Address = m.Links[at].Address
+				k := &out.Peers[i].Links[j]
+				if at := slices.IndexFunc(m.Links, func(l cib.NodeLink) bool { return l.Link == k.Link }); at >= 0 {
+					k.Address = m.Links[at].Address
+				}
+				if k.NoTCP != "" {
+					k.NoTCP = cmp.Or(n.dialFaultOf(k.Address), k.NoTCP)
 				}
 			}
 		}

@@ -18,6 +18,12 @@ import (
 func joinRemoteNode(t testing.TB, member *machine, name string) (*machine, *daemonProcess) {
 	t.Helper()
 	m := newMachine(t)
+	return m, joinAsRemoteNode(t, member, m, name)
+}
+
+// joinAsRemoteNode does the same on a given machine.
+func joinAsRemoteNode(t testing.TB, member, m *machine, name string) *daemonProcess {
+	t.Helper()
 	d := m.runs()
 	token, err := member.client().Token(t.Context(), api.TokenRequest{Node: name, Remote: true})
 	must(t, err)
@@ -25,7 +31,7 @@ func joinRemoteNode(t testing.TB, member *machine, name string) (*machine, *daem
 	_, err = member.client().Propose(t.Context(), addResource(&cib.Resource{Kind: cib.Primitive, ID: name, Class: "ocf", Provider: "pacemaker", Type: "remote",
 		Params: []cib.AttributeSet{{ID: name + "-p", Pairs: []cib.NVPair{{ID: name + "-server", Name: "server", Value: m.address.String()}}}}}))
 	must(t, err)
-	return m, d
+	return d
 }
 
 func addResource(r *cib.Resource) *command.Entry {

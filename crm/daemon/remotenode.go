@@ -116,6 +116,8 @@ func (r *remoteNode) listen() (net.Listener, error) {
 	if inContainer() {
 		return bundle.Listen()
 	}
+	watch := watchAddresses(r.p.log)
+	defer watch.close()
 	for said := false; ; said = true {
 		l, err := (&net.ListenConfig{}).Listen(r.ctx, "tcp", r.identity().Listen)
 		if err == nil {
@@ -127,10 +129,8 @@ func (r *remoteNode) listen() (net.Listener, error) {
 		if !said {
 			r.p.log.Warn("network settings", "error", portError(err))
 		}
-		select {
-		case <-r.ctx.Done():
+		if !watch.wait(r.ctx, time.After(listenAgain)) {
 			return nil, r.ctx.Err()
-		case <-time.After(time.Second):
 		}
 	}
 }

@@ -260,7 +260,7 @@ func (n *network) ask(ctx context.Context) {
 }
 
 // moved reports whether none of the addresses of this node could be opened, so that it dials nobody. The caller holds mu.
-func (n *network) moved() bool { return n.failed && len(n.sockets) == 0 }
+func (n *network) moved() bool { return n.failure != "" && len(n.sockets) == 0 }
 
 // dismissed looks whether a member refuses this node since it was removed. One alone could lie; when more than half of the
 // others say so, the node ends with why; until then it does not go on without them.

@@ -48,6 +48,8 @@ type members struct {
 	began     membership.Instant
 	bye       bool
 
+	streamFaults string // of this node, as its reports have them
+
 	lead    replica.Role // the leader heard last, and the process that was elected
 	leadRun membership.Incarnation
 
@@ -135,7 +137,8 @@ func (m *members) configure() {
 	if err := m.core.SetConfig(m.config(), m.n.now); err != nil {
 		m.n.note(Warn, "membership settings", "error", err)
 	}
-	m.seen = nil
+	view := m.core.View()
+	m.seen, m.streamFaults = nil, encodeStreamFaults(&view)
 	m.n.votes.update()
 }
 
@@ -249,6 +252,7 @@ func (m *members) events() (changed bool) {
 	} else {
 		out.Heartbeats = append(out.Heartbeats, o.Heartbeats...)
 	}
+	m.n.out.Probes = append(m.n.out.Probes, o.Probes...)
 	for _, e := range o.Events {
 		switch e := e.(type) {
 		case membership.NodeChanged:
@@ -270,6 +274,8 @@ func (m *members) events() (changed bool) {
 			m.route(e.Node)
 		case membership.RouteChanged:
 			m.route(e.Node)
+		case membership.StreamChanged:
+			m.noteStream(e)
 		case membership.Deaf:
 			m.n.out.Renew = append(m.n.out.Renew, e.Node)
 		case membership.SelfPaused:
@@ -585,14 +591,18 @@ func (n *Node) Peers() (peers []api.Peer, matrix []api.Row) {
 			ap.State = "leaving"
 		}
 		for _, l := range p.Links {
-			ap.Links = append(ap.Links, api.PeerLink{Link: m.linkName(int(l.Link)), State: l.State.String(),
-				Latency: l.Quality.RTT, Loss: float64(l.Quality.Loss) / 100, InUse: p.HasRoute && p.Route == l.Link})
+			k := api.PeerLink{Link: m.linkName(int(l.Link)), State: l.State.String(),
+				Latency: l.Quality.RTT, Loss: float64(l.Quality.Loss) / 100, InUse: p.HasRoute && p.Route == l.Link}
+			if l.Fault != membership.StreamOK {
+				k.State, k.NoTCP = link.Degraded.String(), l.Fault.String()
+			}
+			ap.Links = append(ap.Links, k)
 		}
 		peers = append(peers, ap)
 	}
 	peers = append(peers, m.others(&v)...)
 	for _, row := range m.core.Matrix() {
-		r := api.Row{Node: m.names[row.Node]}
+		r := api.Row{Node: m.names[row.Node], NoTCP: m.reportedStreamFaults(row.Node)}
 		for _, h := range row.Heard {
 			for i := range membership.MaxLinks {
 				if h.Links&membership.Links(membership.LinkID(i)) != 0 {

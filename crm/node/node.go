@@ -105,6 +105,8 @@ type Output struct {
 	Lost []membership.NodeID
 	// Routes are peers whose messages are to take another link.
 	Routes []Route
+	// Probes go on the streams to other members. Their answers are given to StreamAnswered.
+	Probes []membership.Probe
 	// PeerNotices go to other members, which give them to PeerNotice.
 	PeerNotices []PeerNotice
 	// Remote is what is to be done with the streams to remote nodes, and RemoteQueries go to other members, which give them to RemoteQuery.

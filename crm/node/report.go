@@ -11,11 +11,12 @@ import (
 	"github.com/quorate/quorate/membership"
 )
 
-// msgReport is the type of the messages by which a node reports that it is slow, or that it is electing. They travel like
+// msgReport is the type of the messages by which a node reports that it is slow, that it is electing, or that a link has lost TCP. They travel like
 // raft's messages, so one that arrives also shows that those do. A node that has nothing to report sends none, and a
 // release that does not know the type drops it.
 //
-// Context has one byte of flags and the time of a save in milliseconds as a varint. Unknown flags and what follows are ignored.
+// Context has one byte of flags, the time of a save in milliseconds as a varint, and the faults of streams (encodeStreamFaults).
+// Unknown flags and what follows are ignored.
 const msgReport = raftpb.MessageType(101)
 
 // Flags of a report. The list is append-only.
@@ -44,6 +45,8 @@ type report struct {
 	starved bool
 	// electing says that it votes, knows no leader, hears the receiver and does not want it fenced.
 	electing bool
+	// streamFaults are its links that pass heartbeats and no streams, encoded.
+	streamFaults string
 }
 
 func (r report) encode() []byte {
@@ -57,7 +60,7 @@ func (r report) encode() []byte {
 	if r.electing {
 		flags |= reportElecting
 	}
-	return binary.AppendUvarint([]byte{flags}, uint64(r.save.Milliseconds()))
+	return append(binary.AppendUvarint([]byte{flags}, uint64(r.save.Milliseconds())), r.streamFaults...)
 }
 
 func decodeReport(data []byte) (report, error) {
@@ -73,6 +76,8 @@ func decodeReport(data []byte) (report, error) {
 		slowDisk: data[0]&reportSlowDisk != 0,
 		starved:  data[0]&reportStarved != 0,
 		electing: data[0]&reportElecting != 0,
+
+		streamFaults: string(data[1+size:]),
 	}, nil
 }
 
@@ -128,6 +133,7 @@ func (n *Node) sendReports() {
 		return
 	}
 	own := n.ownReport()
+	own.streamFaults = n.mem.streamFaults
 	own.electing = s.leaderless != 0 && n.now >= s.leaderless.Add(reportEvery) && n.canElect()
 	if own == (report{}) && s.sent == own {
 		return

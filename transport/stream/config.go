@@ -41,6 +41,8 @@ const (
 	maxBulkPeer = 1
 	// raftRun is how many frames of raft go ahead of a waiting client frame.
 	raftRun = 8
+	// paddedPing says which pings fill a whole packet, to find a path that loses large packets alone: one in so many.
+	paddedPing = 4
 	// writeBatch is how much is gathered for one write. It bounds how long a new urgent message waits for what is
 	// already gathered.
 	writeBatch = 32 << 10
@@ -120,7 +122,7 @@ type LocalLink struct {
 	Address netip.AddrPort
 }
 
-// Event is one of PeerUp, PeerDown, Message and Report.
+// Event is one of PeerUp, PeerDown, Message, Answered and Report.
 type Event interface{ event() }
 
 // PeerUp says that a connection is ready. If the link was up before, the connection replaces the one before.
@@ -156,6 +158,12 @@ type Message struct {
 	Payload []byte
 }
 
+// Answered says that a peer has answered [Endpoint.Probe] on a link.
+type Answered struct {
+	Node membership.NodeID
+	Link membership.LinkID
+}
+
 // Report says that a connection did not come about, from either side. Reports are limited in number; Stats counts all.
 type Report struct {
 	Link   membership.LinkID
@@ -170,6 +178,7 @@ type Report struct {
 func (PeerUp) event()   {}
 func (PeerDown) event() {}
 func (Message) event()  {}
+func (Answered) event() {}
 func (Report) event()   {}
 
 // JoinServer answers joiners.

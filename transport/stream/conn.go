@@ -69,6 +69,7 @@ type conn struct {
 	windowDue    int // what is to be given back
 	inbox        []clientMessage
 	pingDue      bool
+	probed       bool // the answer to the ping is an event
 	pongDue      bool
 	pongToken    uint64
 	pingToken    uint64
@@ -222,7 +223,7 @@ func (c *conn) handleControl(msg []byte) error {
 	case kindRefusal:
 		return parseRefusal(msg[1:])
 	case kindPing, kindPong:
-		token := d.u64()
+		token, answered := d.u64(), false
 		c.mu.Lock()
 		switch {
 		case d.bad:
@@ -231,10 +232,13 @@ func (c *conn) handleControl(msg []byte) error {
 			c.pongDue, c.pongToken = true, token
 		case c.pong != nil && token == c.pingToken:
 			close(c.pong)
-			c.pong = nil
+			c.pong, c.probed, answered = nil, false, c.probed
 		}
 		c.mu.Unlock()
 		c.kick()
+		if answered {
+			c.e.cfg.Event(Answered{Node: c.p.node, Link: c.link})
+		}
 	case kindWindow:
 		n := int(d.u32())
 		c.mu.Lock()
@@ -403,7 +407,11 @@ func (c *conn) gather(buf []byte) (_ []byte, done bool) {
 		return buf, false
 	}
 	if c.pingDue {
-		buf = appendFrame(buf, transport.ClassControl, true, binary.BigEndian.AppendUint64([]byte{kindPing}, c.pingToken))
+		ping := binary.BigEndian.AppendUint64([]byte{kindPing}, c.pingToken)
+		if c.pingToken%paddedPing == 0 {
+			ping = append(ping, make([]byte, maxSegment)...)
+		}
+		buf = appendFrame(buf, transport.ClassControl, true, ping)
 		c.pingDue = false
 	}
 	if c.pongDue {

@@ -29,10 +29,16 @@ func (e *Endpoint) startDials(p *peer) {
 	}
 	if p.node < e.cfg.Node {
 		for i, l := range e.listeners {
-			if l == nil || !p.spec.Addresses[i].IsValid() || p.knocked {
+			link, spec := membership.LinkID(i), p.spec
+			if l == nil || !spec.Addresses[i].IsValid() || p.knocked.Has(link) {
 				continue
 			}
-			p.knocked = e.spawn(func(ctx context.Context) { _ = e.Ask(ctx, p.node) })
+			p.knocked = p.knocked.With(link)
+			e.spawn(func(ctx context.Context) {
+				if s, err := e.connect(ctx, spec, link, l.ip, purposeMain, nil); err == nil { // the peer refuses, and dials
+					s.close()
+				}
+			})
 		}
 		return
 	}
@@ -192,7 +198,7 @@ func signal(c chan struct{}) {
 }
 
 // Ask has a peer say what it thinks of this node, on the first link on which it answers. It is for a node that nobody dials: the answer to one that is
-// still a peer is that it is not to dial (RefusedDirection), and the peer dials at once. So a node that starts asks all that are to dial it.
+// still a peer is that it is not to dial (RefusedDirection), and the peer dials at once. A node that begins to listen on a link does the same there.
 // A former peer can be asked, too; if it runs, the error is that of Config.Verify.
 func (e *Endpoint) Ask(ctx context.Context, node membership.NodeID) error {
 	e.mu.Lock()

@@ -33,7 +33,7 @@
 //	           incarnation 8, connection number 8, term 8, index 8, length of the name 1, name, feature level 4 (not sent by
 //	           the first release), length of the boot id 1, boot id (not sent below feature level 4); what follows is ignored
 //	2 refusal  code 1, text (UTF-8) to the end
-//	3 ping     token 8
+//	3 ping     token 8; what follows is padding
 //	4 pong     token 8
 //	5 window   bytes 4
 //	6 result   of a bulk transfer: text to the end, empty for success

@@ -47,8 +47,8 @@ type peer struct {
 	bulk   map[*session]bool // bulk connections, both ways
 	bulkIn int
 	gone   bool
-	// knocked: it dials this node, and has been told that this node is there.
-	knocked bool
+	// knocked has the links on which a peer that dials this node was notified that this node listens.
+	knocked membership.LinkSet
 
 	// events orders the changes of conns with their events. It is taken before Endpoint.mu, and held while an event is given.
 	events sync.Mutex
@@ -331,6 +331,7 @@ func (e *Endpoint) dropPeer(p *peer, why error) {
 
 // SetLink tells how good a link to a peer is: messages take the connection with the highest score, of those equal the one with the lowest link. A dead
 // link is used only if there is nothing else; if messages are on it and another link is connected, its connection is closed so that they go there.
+// A link that is not dead and has no connection is dialled at once, since TCP may be in a long pause between two attempts.
 func (e *Endpoint) SetLink(node membership.NodeID, link membership.LinkID, score int, dead bool) error {
 	if int(link) >= membership.MaxLinks {
 		return fmt.Errorf("set link: link %d, must be 0 to %d", link, membership.MaxLinks-1)
@@ -343,6 +344,9 @@ func (e *Endpoint) SetLink(node membership.NodeID, link membership.LinkID, score
 	}
 	p.scores[link], p.dead[link] = score, dead
 	p.choose()
+	if d := p.dials[link]; d != nil && !dead && p.conns[link] == nil {
+		signal(d.knock)
+	}
 	return nil
 }
 
@@ -490,6 +494,23 @@ func (e *Endpoint) Ping(node membership.NodeID) {
 		if c != nil {
 			c.ping()
 		}
+	}
+}
+
+// Probe asks a peer for a sign of life on the connection of one link, unless it owes one there. The answer is the event Answered. It
+// waits behind all that was sent before, so it shows that messages arrive.
+func (e *Endpoint) Probe(node membership.NodeID, link membership.LinkID) {
+	var c *conn
+	e.mu.Lock()
+	if p := e.peers[node]; p != nil && int(link) < membership.MaxLinks {
+		c = p.conns[link]
+	}
+	e.mu.Unlock()
+	if c != nil {
+		c.mu.Lock()
+		c.probed = true
+		c.mu.Unlock()
+		c.ping()
 	}
 }
 

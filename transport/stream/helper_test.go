@@ -106,6 +106,7 @@ type node struct {
 	downs    []PeerDown
 	messages []Message
 	reports  []Report
+	answered []membership.LinkID
 	changed  chan struct{} // closed at each event
 	slow     chan struct{} // if not nil, client messages wait for it
 	stall    chan struct{} // if not nil, raft messages on link 0 and with them the reader wait for it
@@ -175,6 +176,8 @@ func (n *node) event(ev Event) {
 		n.downs = append(n.downs, ev)
 	case Message:
 		n.messages = append(n.messages, ev)
+	case Answered:
+		n.answered = append(n.answered, ev.Link)
 	case Report:
 		n.reports = append(n.reports, ev)
 	}

@@ -25,7 +25,9 @@ func NodeFaults(l *api.Local) (bad []error) {
 			continue
 		}
 		for _, k := range p.Links {
-			if k.State != "up" {
+			if k.NoTCP != "" {
+				bad = append(bad, admin.Failf("unhealthy", "link %s to %s (%s) passes heartbeats but no TCP: %s", k.Link, p.Node, k.Address, k.NoTCP))
+			} else if k.State != "up" {
 				bad = append(bad, admin.Failf("unhealthy", "link %s to %s (%s) is %s", k.Link, p.Node, k.Address, k.State))
 			}
 		}

@@ -85,11 +85,12 @@ func LinkTroubles(l *api.Local) (lines []string) {
 				on[k.Link] = []string{l.Node}
 			}
 			on[k.Link] = append(on[k.Link], p.Node)
-			if k.State == "degraded" {
+			if k.State == "degraded" && k.NoTCP == "" {
 				lines = append(lines, fmt.Sprintf("Link %s between %s and %s is degraded: %.0f %% loss, latency %v", k.Link, l.Node, p.Node, 100*k.Loss, k.Latency.Round(time.Microsecond)))
 			}
 		}
 	}
+	lines = append(lines, StreamFaults(l)...)
 	hears := make(map[string][]string)
 	for _, r := range l.Matrix {
 		hears[r.Node] = r.Hears

@@ -39,6 +39,13 @@ func TestLinkTroubles(t *testing.T) {
 	single := local("a b/bak", "c b/bak", "b a/bak", "b c/bak")
 	single.Peers[0].Links = single.Peers[0].Links[:1]
 	degraded := local()
+	noTCP := local()
+	noTCP.Peers[0].Links[0] = api.PeerLink{Link: "lan", State: "degraded", NoTCP: "rejected"}
+	for i := range noTCP.Matrix {
+		if r := &noTCP.Matrix[i]; r.Node == "b" {
+			r.NoTCP = map[string]string{"a/lan": "silent", "c/lan": "silent"}
+		}
+	}
 	degraded.Peers[1].Links[0] = api.PeerLink{Link: "lan", State: "degraded", Loss: 0.4, Latency: 3 * time.Millisecond}
 	for _, c := range []struct {
 		name string
@@ -52,6 +59,8 @@ func TestLinkTroubles(t *testing.T) {
 		{"one way", local("b a/lan"), "Link lan works one way only: b does not hear a"},
 		{"a lost node is no link trouble", lost, ""},
 		{"a node that has one of the links", single, ""},
+		{"no TCP", noTCP, "Link lan between a and b passes heartbeats but no TCP: rejected. Another link is used; check firewall and MTU\n" +
+			"Link lan between b and c passes heartbeats but no TCP: silent. Another link is used; check firewall and MTU"},
 		{"degraded", degraded, "Link lan between a and c is degraded: 40 % loss, latency 3ms"},
 	} {
 		if got := strings.Join(LinkTroubles(c.l), "\n"); got != c.want {

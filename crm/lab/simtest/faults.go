@@ -69,6 +69,8 @@ var faultTable = []fault{
 	{"fence by hand", (*world).fenceByHand},
 	{"clearstate", (*world).confirmOff},
 	{"stop all", (*world).stopCluster},
+	{"streams lost", (*world).streamsLost},
+	{"late links", (*world).lateLinks},
 }
 
 // peace changes the cluster without any fault.
@@ -98,6 +100,7 @@ func (w *world) heal() {
 		for w.net.path(k.from, k.to, k.link).cut > 0 {
 			w.net.block(k.from, k.to, k.link, -1)
 		}
+		w.net.restoreTCP(k)
 		w.net.path(k.from, k.to, k.link).loss, w.net.path(k.from, k.to, k.link).mute = 0, 0
 	}
 	w.net.loss, w.net.dup, w.net.late, w.net.forget = 0, 0, 0, 0

@@ -31,7 +31,7 @@ func (m *machine) sound() bool {
 // clear reports whether packets pass between two machines on all links, both ways and without loss.
 func (n *network) clear(a, b *machine) bool {
 	for _, k := range both(a, b) {
-		if p := n.path(k.from, k.to, k.link); p.cut+p.mute+p.loss > 0 {
+		if p := n.path(k.from, k.to, k.link); p.cut+p.mute+p.loss+p.noTCP+p.rejects > 0 {
 			return false
 		}
 	}

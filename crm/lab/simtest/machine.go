@@ -87,6 +87,8 @@ type process struct {
 	dead  bool
 	keys  keys
 
+	routes []membership.LinkID // the best link, by peer
+
 	leaving bool // it was asked to leave
 
 	pausedUntil time.Duration
@@ -490,6 +492,12 @@ func (p *process) output(out node.Output) {
 	for _, h := range out.Heartbeats {
 		w.mixBytes(h.Payload)
 		w.net.datagram(p, h)
+	}
+	for _, k := range out.Probes {
+		w.net.probe(p, k)
+	}
+	for _, r := range out.Routes {
+		*slotOf(&p.routes, r.Node) = r.Best
 	}
 	for _, id := range out.Renew {
 		w.net.renew(p, id)

@@ -49,7 +49,9 @@ type pathKey struct {
 type path struct {
 	cut  int // number of faults that cut it
 	mute int // number of faults that drop its datagrams alone
-	loss int // percent, on top of the network's
+	// noTCP and rejects are the numbers of faults that keep its streams alone from passing: in silence, or with a reset.
+	noTCP, rejects int
+	loss           int // percent, on top of the network's
 }
 
 type pairKey struct {
@@ -103,7 +105,7 @@ func (n *network) twoWay(a, b membership.NodeID, l membership.LinkID) bool {
 
 // streams reports whether a stream can be between two machines on a link.
 func (n *network) streams(a, b *machine, l membership.LinkID) bool {
-	return !a.refused && !b.refused && n.twoWay(a.id, b.id, l)
+	return !a.refused && !b.refused && n.carries(a.id, b.id, l)
 }
 
 // together reports whether two machines can both take part in the log.
@@ -111,10 +113,10 @@ func (n *network) together(a, b *machine) bool {
 	return a == b || !a.refused && !b.refused && !a.mute && !b.mute && n.connected(a.id, b.id)
 }
 
-// connected reports whether any link works in both directions.
+// connected reports whether any link carries streams.
 func (n *network) connected(a, b membership.NodeID) bool {
 	for l := range membership.LinkID(links) {
-		if n.twoWay(a, b, l) {
+		if n.carries(a, b, l) {
 			return true
 		}
 	}
@@ -138,7 +140,8 @@ func (n *network) raft(from *process, m *raftpb.Message) bool {
 	if from.m.mute || to.mute || from.m.refused || to.refused {
 		return true
 	}
-	for l := range membership.LinkID(links) {
+	for i := range membership.LinkID(links) {
+		l := (*slotOf(&from.routes, to.id) + i) % links // the best link, or else the next one with a stream
 		p := n.pair(from.m.id, to.id, l)
 		if p.a == nil {
 			continue
@@ -159,7 +162,7 @@ func (n *network) raft(from *process, m *raftpb.Message) bool {
 		p.sent[from.m.id] = at
 		src, m := from.m.id, clone(m)
 		w.at(at, func() {
-			if peer.dead || p.a == nil || !n.open(src, peer.m.id, l) {
+			if peer.dead || p.a == nil || !n.passesTCP(src, peer.m.id, l) {
 				return // lost with the connection, which is given up in time
 			}
 			peer.input(func() { peer.raft(m) })
@@ -221,7 +224,7 @@ func (n *network) ended(p *process, killed bool) {
 			if peer == p {
 				peer = s.b
 			}
-			reset := killed && n.open(p.m.id, m.id, l)
+			reset := killed && n.passesTCP(p.m.id, m.id, l)
 			d := n.delay
 			if !reset {
 				d = streamSilent
@@ -270,12 +273,13 @@ func (n *network) watch(x, y membership.NodeID, l membership.LinkID) {
 	case p.a != nil && !works:
 		p.busy = true
 		pa, pb := p.a, p.b
-		w.after(streamSilent, func() {
+		lasts, reset := n.streamEnds(x, y, l)
+		w.after(lasts, func() {
 			p.busy = false
 			if p.a == pa && p.b == pb && !n.streams(a, b, l) {
 				p.a, p.b = nil, nil
-				n.lose(pa, b, l, 0, false)
-				n.lose(pb, a, l, w.between(0, streamRetry), false)
+				n.lose(pa, b, l, 0, reset)
+				n.lose(pb, a, l, w.between(0, streamRetry), reset)
 			}
 			n.watch(x, y, l)
 		})

@@ -381,6 +381,9 @@ func (s *Shell) cmdClusterStatus(c *call) error {
 		s.table(rows)
 	}
 	s.showRemoteNodes(s.remoteNodes(c.ctx))
+	for _, w := range health.StreamFaults(l) {
+		s.warn("%s", w)
+	}
 	for _, w := range l.Warnings {
 		s.warn("%s", w)
 	}

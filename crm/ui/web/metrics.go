@@ -237,11 +237,11 @@ func votes(out samples, l *api.Local, st *command.State) {
 	for kind, n := range map[string]int{"expected_votes": len(l.Voters), "highest_expected": len(l.Voters), "total_votes": total, "quorum": quorum.Needed(len(l.Voters))} {
 		out.add("ha_cluster_corosync_quorum_votes", "Cluster quorum votes; one line per type", float64(n), "type", kind)
 	}
-	// A link of this node is faulty when a peer that is there is not heard on it.
+	// A link of this node is faulty when a peer that is there is not heard on it, or has no TCP on it.
 	faulty := map[string]bool{}
 	for _, p := range l.Peers {
 		for _, k := range p.Links {
-			faulty[k.Link] = faulty[k.Link] || p.State == "reachable" && k.State == "dead"
+			faulty[k.Link] = faulty[k.Link] || p.State == "reachable" && (k.State == "dead" || k.NoTCP != "")
 		}
 	}
 	errors := 0

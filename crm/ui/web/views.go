@@ -118,7 +118,7 @@ func cause(l *api.Local) string {
 	for _, p := range l.Peers {
 		text += fmt.Sprintln(p.Node, p.State, p.Cause, p.Connected)
 		for _, k := range p.Links {
-			text += fmt.Sprintln(k.Link, k.State)
+			text += fmt.Sprintln(k.Link, k.State, k.NoTCP)
 		}
 	}
 	return text

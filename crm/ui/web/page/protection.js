@@ -36,7 +36,7 @@ function links() {
   const states = linkStates().filter(l => l.up);
   const slowest = states.reduce((most, l) => Math.max(most, l.latency ?? 0), 0);
   const degraded = states.some(l => l.state !== 'up');
-  const note = degraded ? 'A link is slow or loses packets' : slowest ? `Latency up to ${latency(slowest)}` : 'Latency not known';
+  const note = degraded ? 'A link is slow, loses packets or passes no TCP' : slowest ? `Latency up to ${latency(slowest)}` : 'Latency not known';
   return [up === pairs.length && !degraded ? 'ok' : 'warn', `${up} of ${pairs.length} up`, note];
 }
 
