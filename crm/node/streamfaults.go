@@ -57,7 +57,7 @@ func (m *members) noteStream(e membership.StreamChanged) {
 	if e.Fault == membership.StreamOK {
 		m.n.note(Info, "the TCP fault of a link has ended", fields...)
 	} else {
-		m.n.note(Warn, "link is without TCP, although heartbeats pass", append(fields, "cause", e.Fault.String())...)
+		m.n.note(Warn, "link is without TCP", append(fields, "cause", e.Fault.String())...)
 	}
 	view := m.core.View()
 	m.streamFaults = encodeStreamFaults(&view)

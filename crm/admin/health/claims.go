@@ -100,7 +100,7 @@ func leftOn(n *model.Node) bool {
 
 // disconnectedInOrder reports whether a remote node is offline because its connection was stopped, and not because it was lost.
 func disconnectedInOrder(n *model.Node) bool {
-	return n.Kind == model.RemoteNode && n.Connection != nil && !n.Online && !n.Absent
+	return n.Kind == model.RemoteNode && n.Connection != nil && !n.Online && (!n.Absent || n.Left)
 }
 
 // leftRunning reports whether a service may still run on such a node. It is then neither known to be up nor down.

@@ -163,6 +163,9 @@ func (o *Outlook) guestDown(n *model.Node) []notice {
 	case len(launcher.Active) == 0:
 		out.Level, out.What, out.Does = levelLook, n.Name+" has failed", ""
 		out.Do = "Fix the cause, then have the cluster forget the failure: crm resource cleanup " + launcher.Top(true).ID
+	case n.Left && !n.Reset && len(n.Running) > 0:
+		out.Level, out.What = levelAct, n.Name+" has stopped and left resources running"
+		out.Does, out.Do = "Nothing monitors them. If one is managed again meanwhile, "+launcher.ID+" is restarted.", "Run crm cluster start on "+n.Name+"."
 	case !launcher.Managed:
 		out.Level, out.What = levelAct, n.Name+" is not connected"
 		out.Does, out.Do = "Nothing, since "+launcher.ID+" is "+admin.WhyUnmanaged(launcher)+".", "See what to do: crm explain "+launcher.ID

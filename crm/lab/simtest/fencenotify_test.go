@@ -25,10 +25,11 @@ func TestNotificationsOfAFencing(t *testing.T) {
 		t.Run(row.name, func(t *testing.T) {
 			scriptedOf(t, row.nodes, func(w *world) {
 				promoted := w.machineByName(w.ledger.holders(promotedRow)[0])
+				other := w.machines[slices.IndexFunc(w.machines, func(m *machine) bool { return m != promoted && m.clones("cp") == 1 })]
 				j := w.watch(nil)
 				row.fault(w, promoted)
 				if w.reach(2*time.Minute, "another instance is promoted", func() bool { return len(j.of("promote", "cp", "")) > 0 }) {
-					wantNotifiedOfFencing(w, *j, promoted.name, j.of("promote", "cp", "")[0].node)
+					wantNotifiedOfFencing(w, *j, promoted.name, other.name) // the next promoted instance may be a new one
 				}
 				w.scriptAgent = nil
 				w.lit(promoted)

@@ -77,7 +77,7 @@ func TestStreams_NoFalseAlarm(t *testing.T) {
 	fail(t, simulate(t, cfg), cfg)
 }
 
-const noTCPWarning = "link is without TCP, although heartbeats pass"
+const noTCPWarning = "link is without TCP"
 
 // All machines boot, and their links come at different times after their daemons. Services start soon after, and nobody is fenced.
 func TestLateLinks(t *testing.T) {

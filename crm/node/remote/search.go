@@ -201,6 +201,10 @@ func (r *Relay) judge(c *connection) (report command.ConnectionReport) {
 	case !r.admitted(w.State, c):
 		return command.ConnectionReport{Event: command.ConnectionUp, Incarnation: c.hello.Incarnation, Boot: c.hello.Boot}
 	case c.leaving && w.Quorate && r.unmanaged(c):
+		if w.State.Feature >= command.Level5 && !known.Left && !c.target.Container {
+			report.Event = command.ConnectionReleased // so that its silence is not taken for a loss
+			break
+		}
 		r.send(c, ToNode{Released: true}) // nothing would stop the connection
 	case c.leaving && !w.State.TransientValue(c.target.Node, "shutdown").Set:
 		report.Event = command.ConnectionLeaving

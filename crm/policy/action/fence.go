@@ -49,6 +49,14 @@ func Fence(c *model.Cluster, node *model.Node, reason string, priorityDelay bool
 	}
 }
 
+// FenceUnreachable is Fence for a remote node whose connection has failed. That is to be expected of a node which has stopped in order, so
+// such a node is fenced only for a managed resource that it has left running (docs/policy/state.md 4).
+func FenceUnreachable(c *model.Cluster, node *model.Node, reason string) {
+	if !node.Left {
+		Fence(c, node, reason, false)
+	}
+}
+
 func note(c *model.Cluster, text string) {
 	c.Messages = append(c.Messages, model.Message{Text: text})
 }

@@ -241,7 +241,7 @@ type Node struct {
 	Online, Unclean, Pending, Shutdown, Standby, StandbyOnFail bool
 	Maintenance, Seen, Reset, ExpectedUp, IsDC, Unpacked       bool
 	NodeFenced                                                 bool // remote nodes: node_fenced recorded
-	Vacant, Absent, Resumable                                  bool // remote nodes: see cib.VacantAttribute
+	Vacant, Absent, Resumable, Left                            bool // remote nodes: see cib.VacantAttribute
 	DeletedGuest                                               bool // see cib.DeletedGuestAttribute
 	Live                                                       bool // remote nodes: the document has one of these three, so it is that of a live cluster
 	RemoteMaintenanceRecorded                                  bool // node_in_maintenance recorded

@@ -25,7 +25,7 @@ func (s *scheduler) probes() {
 	for _, n := range c.Nodes {
 		if !n.Online {
 			if n.Kind == model.RemoteNode && action.ConnectionState(c, n) == action.StateFailed {
-				action.Fence(c, n, "the connection is unrecoverable", false)
+				action.FenceUnreachable(c, n, "the connection is unrecoverable")
 			}
 			continue
 		}

@@ -115,7 +115,7 @@ func (s *scheduler) onRemote(a *model.Action, conn *model.Resource) {
 			s.beforeStopOf(a, conn, model.PullFirst)
 		case state == action.StateFailed:
 			// Only fencing stops what runs behind a connection that cannot come back.
-			action.Fence(s.c, a.Node, "resources are active but connection is unrecoverable", false)
+			action.FenceUnreachable(s.c, a.Node, "resources are active but connection is unrecoverable")
 		case conn.Next == model.RoleStopped:
 			s.beforeStopOf(a, conn, model.PullFirst)
 		default:
@@ -127,7 +127,7 @@ func (s *scheduler) onRemote(a *model.Action, conn *model.Resource) {
 		}
 	default:
 		if a.Task == monitor && state == action.StateFailed {
-			action.Fence(s.c, a.Node, "resources are in unknown state and connection is unrecoverable", false)
+			action.FenceUnreachable(s.c, a.Node, "resources are in unknown state and connection is unrecoverable")
 		}
 		if conn.Current() != nil && state == action.StateStopped {
 			s.beforeStopOf(a, conn, model.Gate)

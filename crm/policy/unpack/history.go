@@ -151,8 +151,7 @@ func (u *unpacker) anonymousInstance(n *model.Node, clone *model.Resource, base 
 	if r == nil && !excess {
 		r = free
 	}
-	h := n.State.Resource(base)
-	left := h != nil && h.Claimed && stoppedInOrder(n) // and so it still counts for clone-max
+	left := leftRunning(n, n.State.Resource(base)) // and so it still counts for clone-max
 	if r != nil && !left && r.Requires != model.RequiresFencing && (!n.Online || n.Unclean) && !n.IsGuestKind() &&
 		clone.Clone.Max != u.c.NodeCount() {
 		r = nil
@@ -451,7 +450,7 @@ func (x *entries) activeOffline() {
 // resumes reports whether all that a guest lacks is its connection, which is then made again without a restart.
 func resumes(n *model.Node) bool {
 	conn := n.Connection
-	if !n.Resumable || n.Reset || conn == nil || conn.Failed || conn.Launcher == nil {
+	if !n.Resumable || n.Left || n.Reset || conn == nil || conn.Failed || conn.Launcher == nil {
 		return false
 	}
 	return !slices.ContainsFunc(conn.Launcher.Active, func(host *model.Node) bool { return host.Unclean })
@@ -497,7 +496,7 @@ func (x *entries) apply(policy values.Policy, active bool) {
 	case values.PolicyResetRemote:
 		failed()
 		if c.Options.FencingEnabled && r.RemoteNode != nil && r.RemoteNode.Kind == model.RemoteNode && !r.RemoteNode.NodeFenced {
-			action.Fence(c, r.RemoteNode, "remote connection is unrecoverable", false)
+			action.FenceUnreachable(c, r.RemoteNode, "remote connection is unrecoverable")
 		}
 		if active {
 			action.Stop(c, r, n, false)

@@ -104,6 +104,7 @@ func readReach(n *model.Node, s *cib.NodeState) {
 	_, n.Vacant = cib.Value(s.Attributes, cib.VacantAttribute)
 	_, n.Absent = cib.Value(s.Attributes, cib.AbsentAttribute)
 	_, n.Resumable = cib.Value(s.Attributes, cib.ResumableAttribute)
+	_, n.Left = cib.Value(s.Attributes, cib.LeftAttribute)
 	_, n.DeletedGuest = cib.Value(s.Attributes, cib.DeletedGuestAttribute)
 	n.Live = n.Vacant || n.Absent || n.Resumable
 }
@@ -136,7 +137,7 @@ func (u *unpacker) ready(n *model.Node) bool {
 	switch {
 	case n.IsGuestKind():
 		return conn != nil && conn.Role == model.RoleStarted && conn.Launcher != nil && conn.Launcher.Role == model.RoleStarted
-	case n.Kind == model.RemoteNode && n.Absent && !o.FencingEnabled:
+	case n.Kind == model.RemoteNode && n.Absent && !n.Left && !o.FencingEnabled:
 		return false // like a member that was lost, it is taken to run nothing
 	case n.Kind == model.RemoteNode:
 		return conn != nil && (conn.Role == model.RoleStarted || o.ShutdownLock)

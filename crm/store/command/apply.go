@@ -104,6 +104,9 @@ func Apply(s *State, index, term uint64, data []byte) (next *State, out Outcome)
 			return refuse(s, index, term, out)
 		}
 		n.redefined(&s.Document.Config, e.Time, &out)
+		if out.Err = n.checkLeftServices(s.Document, &out); out.Err != nil {
+			return refuse(s, index, term, out)
+		}
 	}
 	n.settleRemotes(s, e.Time, &out)
 	n.tried(out.Finished)

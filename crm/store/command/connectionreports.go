@@ -37,6 +37,7 @@ const (
 	ConnectionWaits     ConnectionEvent = 3 // it runs nothing and does not answer yet, and the member goes on trying
 	ConnectionLeaving   ConnectionEvent = 4 // it asks to stop: move everything away
 	ConnectionReachable ConnectionEvent = 5 // a member among RemoteNode.Unreached reaches it again; this needs no connection
+	ConnectionReleased  ConnectionEvent = 6 // it asks to stop, and is let go as it is, since nothing manages its connection; from Level5
 )
 
 // IsConnection reports whether an operation is one of the connection to a remote node.
@@ -71,6 +72,8 @@ func (n *State) connectionReports(e *Entry, out *Outcome) {
 			n.connectionFailed(e, report, opening, out)
 		case report.Event == ConnectionWaits && r != nil && r.Vacant() && !r.Absent:
 			n.editRemote(report.Node, out).Absent = true
+		case report.Event == ConnectionReleased && held && n.Feature >= Level5:
+			n.editRemote(report.Node, out).Left = true
 		case report.Event == ConnectionLeaving && held:
 			ed := cib.NewEditor(n.Document)
 			ed.SetTransient(ed.Node(report.Node, report.Node), "shutdown", strconv.FormatInt(e.Time/1000, 10))
@@ -140,7 +143,7 @@ func (n *State) connectionUp(e *Entry, report *ConnectionReport, opening *Pendin
 			n.dropRecurring(ed, at, ed.History(at, h.ID, cib.ResourceHistory{ID: h.ID}))
 		}
 	}
-	r.Relay, r.Connection, r.Absent, r.Node.Online = e.Origin, report.Connection, false, true
+	r.Relay, r.Connection, r.Absent, r.Left, r.Node.Online = e.Origin, report.Connection, false, false, true
 	st := ed.State(at)
 	st.InCCM, st.CRMD, st.Join, st.Expected, st.RemoteNode = "true", "online", "", "", "true"
 	n.Document = ed.Document()
@@ -174,6 +177,10 @@ func (n *State) endOpening(opening *Pending, expected bool, out *Outcome) {
 // recorded as one only if no other member reaches it either.
 func (n *State) connectionFailed(e *Entry, report *ConnectionReport, opening *Pending, out *Outcome) {
 	name := report.Node
+	if r := n.Remote(name); r != nil && r.Left && r.Launcher != "" && opening != nil && len(n.ClaimedOn(name)) > 0 {
+		n.endOpening(opening, false, out) // it is tried again; a failure would restart the guest under its services
+		return
+	}
 	result := &Result{Node: e.Origin, CallID: report.CallID, RC: rcGeneric, Status: StatusError, ExitReason: report.Reason, LastChange: e.Time / 1000}
 	p := Pending{Node: e.Origin, Resource: name, Class: "ocf", Provider: "pacemaker", Type: "remote", Task: asyncMonitor}
 	if opening != nil {
@@ -269,7 +276,9 @@ func (n *State) disconnect(name string, timeMS int64, out *Outcome) {
 		n.dropPending(func(p *Pending) bool { return p.Node == name }, out)
 		ed.Forget(at)
 		n.dropAttributes(name)
-		r.Node.Incarnation, r.Absent = 0, leaving
+		r.Node.Incarnation, r.Absent, r.Left = 0, leaving, false
+	} else if leaving && n.Feature >= Level5 && !n.IsContainer(name) {
+		r.Left = true
 	}
 	st := ed.State(at)
 	st.InCCM, st.CRMD = "false", "0"

@@ -38,6 +38,9 @@ func (s *State) showRemotes(ed *cib.Editor) []cib.Node {
 
 func showReach(ed *cib.Editor, name string, r *RemoteNode) {
 	at := ed.Node(name, name)
+	if r != nil && r.Left {
+		ed.SetTransient(at, cib.LeftAttribute, "true")
+	}
 	if r != nil && r.Absent {
 		ed.SetTransient(at, cib.AbsentAttribute, "true")
 	} else if !r.Vacant() {

@@ -30,6 +30,9 @@ type RemoteNode struct {
 	// Unreached names the members that have failed to open the connection, or have lost it while others reached the node. Their fail count
 	// keeps the connection away from them until they reach it again.
 	Unreached []string `cbor:"7,keyasint,omitempty"`
+	// Left says that its daemon has stopped in order and may have left resources running, and has not been connected since. It is not lost
+	// then, however its connection fails: its claims count, and it is fenced only for a managed resource.
+	Left bool `cbor:"8,keyasint,omitempty" level:"5"`
 }
 
 // Vacant reports whether the node is known to run nothing.
@@ -229,7 +232,7 @@ func (n *State) remoteDown(name string, out *Outcome) {
 	if r.Node.Incarnation != 0 {
 		r.Node.Fenced = r.Node.Incarnation
 	}
-	r.Node.Online, r.Node.Incarnation, r.Absent = false, 0, true
+	r.Node.Online, r.Node.Incarnation, r.Absent, r.Left = false, 0, true, false
 }
 
 // settleRemotes draws the conclusions for remote nodes from what an entry has done to their connections and launchers.
@@ -290,7 +293,7 @@ func (n *State) dropUnusedContainers(out *Outcome) {
 // remoteLapsed is State.lapsed for a remote node, without the administrator's consent.
 func (s *State) remoteLapsed(r *RemoteNode, unfenced bool) bool {
 	if r.Launcher == "" {
-		return r.Absent
+		return r.Absent && !r.Left
 	}
 	// A guest is lost with its host.
 	return !slices.ContainsFunc(s.claimsOf(r.Launcher), func(c *Claim) bool {
