@@ -443,7 +443,9 @@ func (m *members) leaderCheck() {
 	role := m.n.con.role
 	if role.State == replica.Leader {
 		m.asked = nil
-		if m.bye && !m.n.together || m.n.votes.barred() && m.n.votes.known() {
+		// The others give up a leader whose runner hangs, but each of its messages would call their election off.
+		givenUp := m.n.runner.hangs && len(m.n.votes.conf.Voters) > 2
+		if m.bye && !m.n.together || m.n.votes.barred() && m.n.votes.known() || givenUp {
 			m.handOver()
 		}
 		m.handOverIfUnknown()
