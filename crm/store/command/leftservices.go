@@ -79,7 +79,7 @@ func mayBeUnique(sets []cib.AttributeSet) bool {
 
 // owner returns the id of the primitive or bundle that a resource in the history comes from; "" = none.
 func (d definitions) owner(resource string) string {
-	id := configuredID(resource)
+	id := cib.WithoutInstance(resource)
 	if _, ok := d.byID[id]; ok {
 		return id
 	}
@@ -116,9 +116,9 @@ func (n *State) checkLeftServices(before *cib.Document, out *Outcome) error {
 		return nil
 	}
 	change := redefinition{state: n, was: definitionsOf(before), now: definitionsOf(n.Document), claimed: map[[2]string]bool{}, active: map[string]bool{},
-		keepsRemoved: !cib.IsTrue(cib.EffectiveProperty(n.Document, "stop-removed-resources"))}
+		keepsRemoved: !cib.IsTrue(n.Property("stop-removed-resources"))}
 	for _, c := range n.Claims {
-		id := configuredID(c.Resource)
+		id := cib.WithoutInstance(c.Resource)
 		change.claimed[[2]string{id, c.Node}] = change.claimed[[2]string{id, c.Node}] || change.now.byID[id].numbered == (id != c.Resource) || c.State == ClaimConfirmed
 		change.active[id] = change.active[id] || c.Holds()
 	}
@@ -131,7 +131,7 @@ func (n *State) checkLeftServices(before *cib.Document, out *Outcome) error {
 		if id := change.rival(c); id != "" {
 			return fmt.Errorf("%s may still run on %s, which has stopped, and after this change %s could start the same service a second time: "+
 				"start %[2]s again first, or confirm that the service does not run there (crm resource clearstate %[4]s %[2]s)",
-				c.Resource, c.Node, id, configuredID(c.Resource))
+				c.Resource, c.Node, id, cib.WithoutInstance(c.Resource))
 		}
 		if change.edits(c) {
 			outdated := *c
@@ -154,7 +154,7 @@ type redefinition struct {
 
 // edits reports whether the change gives the resource of a claim another definition.
 func (r *redefinition) edits(c *Claim) bool {
-	id := configuredID(c.Resource)
+	id := cib.WithoutInstance(c.Resource)
 	was, existed := r.was.byID[id]
 	now, exists := r.now.byID[id]
 	return existed && exists && was != now
@@ -175,9 +175,9 @@ func (r *redefinition) rival(c *Claim) string {
 		now := r.now.byID[other]
 		renamed = renamed || removed && !existed && now == service
 		switch {
-		case other == configuredID(c.Resource) && now.numbered != (was.numbered || !existed && other != c.Resource):
+		case other == cib.WithoutInstance(c.Resource) && now.numbered != (was.numbered || !existed && other != c.Resource):
 			return other // the claim would not count for its new instances
-		case other == configuredID(c.Resource), other == r.now.owner(c.Resource), r.claimed[[2]string{other, c.Node}]:
+		case other == cib.WithoutInstance(c.Resource), other == r.now.owner(c.Resource), r.claimed[[2]string{other, c.Node}]:
 		case removed, edited && (now.agent == agent || now.agent != was.agent):
 			return other
 		case now.params != "" && now.agent == service.agent && now.params == service.params:
