@@ -103,6 +103,8 @@ type Policy struct {
 	Literal bool
 	// LiteralBundles leaves out what bundles give their containers, as all nodes must do below feature level 5.
 	LiteralBundles bool
+	// FirstValues sees only the first value of an option that is in several sets, as all nodes must do below feature level 5.
+	FirstValues bool
 	// Private tells which parameters agents take for passwords; nil = their names alone tell. Nodes that apply a change
 	// leave it nil, since their agents may differ.
 	Private cib.Private

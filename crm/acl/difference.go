@@ -33,7 +33,7 @@ func (p *Policy) judge(id Identity, d *Difference) (rule string, err error) {
 	var refused []int // changes
 	for i := range d.Changes {
 		var denied error
-		for _, n := range d.needs(&d.Changes[i]) {
+		for _, n := range d.needs(&d.Changes[i], p.written) {
 			at := slices.IndexFunc(grants, func(g Grant) bool { return g.covers(n.Verb, n.Object) })
 			if at >= 0 {
 				rule = cmp.Or(rule, grants[at].String())
@@ -113,7 +113,7 @@ func (d *Difference) withRemoteEntries() *Difference {
 }
 
 // needs says which rights one change asks for: the smallest ones that cover all that it really changes.
-func (d *Difference) needs(c *cib.Change) []Need {
+func (d *Difference) needs(c *cib.Change, written valuesFunc) []Need {
 	before, had := cib.FindObject(&d.Before.Config, c.Kind, c.ID)
 	after, has := cib.FindObject(&d.After.Config, c.Kind, c.ID)
 	name := c.Kind + ":" + c.ID
@@ -127,7 +127,7 @@ func (d *Difference) needs(c *cib.Change) []Need {
 		return []Need{{ACLWrite, Object{name}}}
 	case cib.KindResource:
 		if kept {
-			if list := operated(before.Resource, after.Resource); list != nil {
+			if list := operated(before.Resource, after.Resource, written); list != nil {
 				return list
 			}
 		}
@@ -138,7 +138,7 @@ func (d *Difference) needs(c *cib.Change) []Need {
 	case cib.KindNode:
 		var list []Need
 		if kept {
-			list = marked(before.Node.Attributes, after.Node.Attributes, map[string]Need{
+			list = marked(written, before.Node.Attributes, after.Node.Attributes, map[string]Need{
 				"standby": {NodeStandby, Object{name}}, "maintenance": {NodeMaintenance, Object{name}}})
 			a, b := before.Node.Clone(), after.Node.Clone()
 			a.Attributes, b.Attributes = without(a.Attributes, "standby", "maintenance"), without(b.Attributes, "standby", "maintenance")
@@ -163,7 +163,7 @@ func (d *Difference) needs(c *cib.Change) []Need {
 			b = *after.Set
 		}
 		a.ID = b.ID // the first property makes the set
-		list := marked([]cib.AttributeSet{a}, []cib.AttributeSet{b}, map[string]Need{"maintenance-mode": {ClusterMaintenance, nil}})
+		list := marked(written, []cib.AttributeSet{a}, []cib.AttributeSet{b}, map[string]Need{"maintenance-mode": {ClusterMaintenance, nil}})
 		if has && len(list) > 0 {
 			x, y := a.Clone(), b.Clone()
 			x.Pairs, y.Pairs = withoutPairs(x.Pairs, "maintenance-mode"), withoutPairs(y.Pairs, "maintenance-mode")
@@ -199,19 +199,50 @@ const (
 	inhand     = "maintenance"
 )
 
+// valuesFunc lists the values that sets have for an option.
+type valuesFunc func(sets []cib.AttributeSet, name string) []string
+
+// written is the valuesFunc of a policy. It lists all values, since any of them may be the one that counts.
+func (p *Policy) written(sets []cib.AttributeSet, name string) (values []string) {
+	for i := range sets {
+		if value, ok := cib.Value(sets[i:i+1], name); ok && (!p.FirstValues || len(values) == 0) {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// roleVerbs returns the verbs for a change of the values of target-role. A new value says what is meant. Where values
+// only go or move, each one that is left may come to count.
+func roleVerbs(before, after []string) (verbs []Verb) {
+	meant := slices.Clone(after)
+	for _, old := range before {
+		if at := slices.Index(meant, old); at >= 0 {
+			meant = slices.Delete(meant, at, at+1)
+		}
+	}
+	if len(meant) == 0 {
+		meant = append(slices.Clone(after), "")
+	}
+	stops := func(role string) bool { return strings.EqualFold(role, "Stopped") }
+	if slices.ContainsFunc(meant, stops) {
+		verbs = append(verbs, ResourceStop)
+	}
+	if len(slices.DeleteFunc(meant, stops)) > 0 {
+		verbs = append(verbs, ResourceStart)
+	}
+	return verbs
+}
+
 // operated returns what a change of a resource needs that only starts, stops and manages it or parts of it; nil = it does more.
-func operated(before, after *cib.Resource) (out []Need) {
+func operated(before, after *cib.Resource, written valuesFunc) (out []Need) {
 	a, b := before.Clone(), after.Clone()
-	type state struct{ role, managed, maintenance string }
+	type state struct{ role, managed, maintenance []string }
 	strip := func(top *cib.Resource, visit func(r *cib.Resource, in Object, s state)) {
 		var walk func(r *cib.Resource, in Object)
 		walk = func(r *cib.Resource, in Object) {
 			in = append(Object{r.ID}, in...)
-			var s state
-			s.role, _ = cib.Value(r.Meta, targetRole)
-			s.managed, _ = cib.Value(r.Meta, isManaged)
-			s.maintenance, _ = cib.Value(r.Meta, inhand)
-			visit(r, in, s)
+			visit(r, in, state{written(r.Meta, targetRole), written(r.Meta, isManaged), written(r.Meta, inhand)})
 			r.Meta, r.Layout = without(r.Meta, targetRole, isManaged, inhand), ""
 			for _, m := range r.Members {
 				walk(m, in)
@@ -219,18 +250,17 @@ func operated(before, after *cib.Resource) (out []Need) {
 		}
 		walk(top, nil)
 	}
+	differ := func(a, b []string) bool { return strings.Join(a, "\x00") != strings.Join(b, "\x00") } // an empty value is like none
 	was := map[string]state{}
 	strip(a, func(r *cib.Resource, _ Object, s state) { was[r.ID] = s })
 	strip(b, func(r *cib.Resource, in Object, s state) {
 		old := was[r.ID]
-		if old.role != s.role {
-			verb := ResourceStart
-			if cib.RoleOf(s.role) == cib.RoleStopped {
-				verb = ResourceStop
+		if differ(old.role, s.role) {
+			for _, verb := range roleVerbs(old.role, s.role) {
+				out = append(out, Need{verb, in})
 			}
-			out = append(out, Need{verb, in})
 		}
-		if old.managed != s.managed || old.maintenance != s.maintenance {
+		if differ(old.managed, s.managed) || differ(old.maintenance, s.maintenance) {
 			out = append(out, Need{ResourceManage, in})
 		}
 	})
@@ -262,15 +292,13 @@ func withoutPairs(list []cib.NVPair, names ...string) (out []cib.NVPair) {
 }
 
 // marked returns the needs of those names whose values differ.
-func marked(before, after []cib.AttributeSet, names map[string]Need) (out []Need) {
+func marked(written valuesFunc, before, after []cib.AttributeSet, names map[string]Need) (out []Need) {
 	for _, name := range []string{"standby", "maintenance", "maintenance-mode"} {
 		n, ok := names[name]
 		if !ok {
 			continue
 		}
-		a, had := cib.Value(before, name)
-		b, has := cib.Value(after, name)
-		if a != b || had != has {
+		if !slices.Equal(written(before, name), written(after, name)) {
 			out = append(out, n)
 		}
 	}

@@ -52,7 +52,7 @@ func (p *Policy) judgeEffects(id Identity, grants []Grant, d *Difference, after 
 		return &DeniedError{Identity: id, Verb: ConfigWrite, Detail: problem.String()}
 	}
 	x := effects{before: newEffective(d.Before), after: newEffective(after), sealed: d.Sealed, private: p.Private, bundles: !p.LiteralBundles}
-	x.objects()
+	x.objects(p.written)
 	x.resources()
 	x.constraints()
 	for _, n := range x.needs {
@@ -64,13 +64,13 @@ func (p *Policy) judgeEffects(id Identity, grants []Grant, d *Difference, after 
 }
 
 // objects goes through the objects that differ once references are resolved.
-func (x *effects) objects() {
+func (x *effects) objects(written valuesFunc) {
 	d := Difference{Before: x.before.doc, After: x.after.doc, Sealed: x.sealed}
 	for _, c := range cib.Diff(d.Before, d.After) {
 		c.Place = cib.PlaceKeep // which of two objects has moved is for the changes to say
 		before, _ := cib.FindObject(&d.Before.Config, c.Kind, c.ID)
 		after, _ := cib.FindObject(&d.After.Config, c.Kind, c.ID)
-		for _, n := range d.needs(&c) {
+		for _, n := range d.needs(&c, written) {
 			x.need(n.Verb, n.Object, "the change alters "+c.Kind+" "+c.ID)
 		}
 		switch c.Kind {

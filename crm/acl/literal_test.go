@@ -32,7 +32,7 @@ func TestDifference_Needs(t *testing.T) {
 		d := &Difference{Before: document(t, cluster), After: document(t, strings.Replace(cluster, row.old, row.new, 1)), Sealed: map[string]bool{"own": true}}
 		var got []string
 		for _, c := range cib.Diff(d.Before, d.After) {
-			for _, n := range d.needs(&c) {
+			for _, n := range d.needs(&c, new(Policy).written) {
 				got = append(got, string(n.Verb)+" "+strings.Join(n.Object, " "))
 			}
 		}

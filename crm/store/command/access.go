@@ -52,7 +52,8 @@ func (s *State) Authorize(p *acl.Policy, id acl.Identity, e *Entry) error {
 // rules are those of the configuration, as they count when an entry is applied.
 // The node that takes a request goes by the newest rules at every level.
 func (s *State) rules() *acl.Policy {
-	return &acl.Policy{Admins: []uint32{0}, Document: s.Document, Literal: s.Feature < Level4, LiteralBundles: s.Feature < Level5}
+	return &acl.Policy{Admins: []uint32{0}, Document: s.Document, Literal: s.Feature < Level4,
+		LiteralBundles: s.Feature < Level5, FirstValues: s.Feature < Level5}
 }
 
 // effectNeeds lists what an entry needs for its effects, beside the needs of its kind.
