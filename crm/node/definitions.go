@@ -24,7 +24,7 @@ type ownParams struct {
 // own names the parameters of an action that the operation has of its own.
 func (d *definitions) own(s *command.State, p *command.Pending) (names []string) {
 	if !d.known || d.revision != s.Revision {
-		d.read(&s.Document.Config)
+		d.read(&cib.Resolve(s.Document).Config)
 		d.revision, d.known = s.Revision, true
 	}
 	base := cib.WithoutInstance(p.Resource)

@@ -167,7 +167,6 @@ const tangles = 8
 
 // Each front end shows the value that the policy uses.
 func TestOptions_ShownAsUsed(t *testing.T) {
-	c := newCluster(t, "property fencing-enabled=false")
 	questions := map[string][]string{
 		"property":    {"crm configure get_property %[2]s", "crm_attribute -q -G -n %[2]s"},
 		"attribute":   {"crm node attribute %s show %s", "crm_attribute -q -G -l forever -N %s -n %s"},
@@ -177,6 +176,7 @@ func TestOptions_ShownAsUsed(t *testing.T) {
 		"utilization": {"crm resource utilization %s show %s", "crm_resource -r %s -z -g %s"},
 	}
 	for seed := range uint64(tangles) {
+		c := newCluster(t, "property fencing-enabled=false") // one server would run out of connections
 		newTangled(c, seed)
 		used := usedByPolicy(t, c.now().Document)
 		for key, want := range used {
@@ -220,7 +220,6 @@ func TestOptions_ShownAsUsed(t *testing.T) {
 
 // A verb has its effect on its objects and on no others, or it changes nothing and names the set that overrides it.
 func TestOptions_VerbsCheckTheirEffect(t *testing.T) {
-	c := newCluster(t, "property fencing-enabled=false")
 	verbs := []struct{ line, kind, objects, name, value string }{
 		{"crm resource stop plain", "meta", "plain", "target-role", "Stopped"},
 		{"crm resource stop both", "meta", "first second", "target-role", "Stopped"},
@@ -248,6 +247,7 @@ func TestOptions_VerbsCheckTheirEffect(t *testing.T) {
 	}
 	outcomes := map[bool]int{}
 	for seed := range uint64(tangles) {
+		c := newCluster(t, "property fencing-enabled=false") // one server would run out of connections
 		for _, v := range verbs {
 			newTangled(c, seed)
 			before, want := c.now().Revision, usedByPolicy(t, c.now().Document)
@@ -393,5 +393,20 @@ func TestOptions_Warnings(t *testing.T) {
 		if said, _ := c.run(line); !strings.Contains(said, want) {
 			t.Errorf("%s says %q, want %q", line, said, want)
 		}
+	}
+}
+
+// A template that is made from resources changes neither their operations nor their values.
+func TestAssistTemplate_KeepsOptions(t *testing.T) {
+	c := newCluster(t, `property fencing-enabled=false
+primitive one ocf:test:Dummy params port=1 op monitor interval=7s op stop timeout=400s
+primitive two ocf:test:Dummy params rule date lt 2001-01-01 port=1 op monitor interval=7s op monitor interval=60s op stop timeout=400s`)
+	operations, used := operationsOf(c, "two"), usedByPolicy(t, c.now().Document)
+	c.must("crm assist template one two")
+	if got := operationsOf(c, "two"); !slices.Equal(got, operations) || !strings.Contains(c.must("crm configure show two"), "@template") {
+		t.Errorf("the operations are %q, want %q and a template", got, operations)
+	}
+	if wrong := differences(usedByPolicy(t, c.now().Document), used); len(wrong) > 0 {
+		t.Errorf("%q", wrong)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/crm/api/client"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/store/command"
 )
@@ -109,11 +110,14 @@ func (t *Trial) Confined(c *Content) (configuration []byte, resources []string, 
 		}
 	}
 	cib.EachResource(&doc.Config, func(r, _ *cib.Resource) {
-		if name := demanded[r.ID]; name != "" {
-			cib.SetValue(&doc.Config, &r.Meta, r.ID+"-meta_attributes", cib.ProfileMeta, name)
+		if name := demanded[r.ID]; name != "" && err == nil {
+			err = options.Set(doc, time.Now(), options.Place{Kind: options.Meta, ID: r.ID}, cib.ProfileMeta, name)
 			resources = append(resources, r.ID)
 		}
 	})
+	if err != nil {
+		return nil, nil, err
+	}
 	if len(resources) == 0 {
 		return c.Configuration, nil, nil
 	}

@@ -27,7 +27,8 @@ func OwnOperations(doc *cib.Document, r *cib.Resource, name string) error {
 			copied := cib.Operation{ID: cib.FreeID(&doc.Config, r.ID+"-"+op.ID), Name: op.Name, Interval: op.Interval,
 				Extra: slices.Clone(op.Extra), Params: references(op.Params), Meta: references(op.Meta)}
 			r.Operations.List = append(r.Operations.List, copied)
-		case r.Operations.List[i].IDRef != "" || lent(op.ID):
+		case r.Operations.List[i].IDRef != "" || lent(op.ID) ||
+			slices.ContainsFunc(r.Operations.List[i].Params, func(s cib.AttributeSet) bool { return lent(s.ID) }):
 			return fmt.Errorf("%s shares its operation %s with another resource by an id-ref", r.ID, op.ID)
 		}
 	}

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/quorate/quorate/crm/api/editor"
 	"github.com/quorate/quorate/crm/cib"
 	"github.com/quorate/quorate/crm/cib/cibxml"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/policy"
 	"github.com/quorate/quorate/crm/policy/model"
 	"github.com/quorate/quorate/crm/simulate"
@@ -150,9 +152,9 @@ func (s *Shell) cmdPretendOp(c *call) error {
 		}
 		interval = n * 1000
 	case task == cib.OpMonitor:
-		for _, o := range r.Operations.List {
-			if ms, err := cib.ParseInterval(o.Interval); o.Name == task && err == nil && interval == 0 {
-				interval = ms
+		for _, o := range cmp.Or(options.At(snap.Doc, time.Now()).Resource(r.ID), r).Operations.List {
+			if o.Name == task && interval == 0 {
+				interval = options.Interval(&o)
 			}
 		}
 	}

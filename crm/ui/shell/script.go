@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/admin/recipe"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 )
 
 func scriptLevel() *level {
@@ -286,12 +287,10 @@ func (s *Shell) cmdAssistTemplate(c *call) error {
 		}
 		name := freeName(w.doc, "template-"+list[0].Type)
 		t := &cib.Resource{Kind: cib.Template, ID: name, Class: list[0].Class, Provider: list[0].Provider, Type: list[0].Type}
-		t.Params = common(list, name+"-instance_attributes", func(r *cib.Resource) *[]cib.AttributeSet { return &r.Params })
-		t.Meta = common(list, name+"-meta_attributes", func(r *cib.Resource) *[]cib.AttributeSet { return &r.Meta })
+		t.Params = common(&w.doc.Config, list, name+"-instance_attributes", func(r *cib.Resource) *[]cib.AttributeSet { return &r.Params })
+		t.Meta = common(&w.doc.Config, list, name+"-meta_attributes", func(r *cib.Resource) *[]cib.AttributeSet { return &r.Meta })
 		for _, o := range list[0].Operations.List {
-			if !slices.ContainsFunc(list[1:], func(r *cib.Resource) bool {
-				return !slices.ContainsFunc(r.Operations.List, func(x cib.Operation) bool { return sameOperation(&x, &o) })
-			}) {
+			if allAlike(list, o.Name) {
 				o.ID = name + "-" + o.Name + "-" + o.Interval
 				t.Operations.List = append(t.Operations.List, o)
 			}
@@ -308,6 +307,17 @@ func (s *Shell) cmdAssistTemplate(c *call) error {
 	})
 }
 
+// allAlike reports whether all resources have the same operations of a name. One that stayed with a resource would hide
+// those that go to the template.
+func allAlike(list []*cib.Resource, name string) bool {
+	covers := func(a, b *cib.Resource) bool {
+		return a.Operations.IDRef == "" && !slices.ContainsFunc(b.Operations.List, func(o cib.Operation) bool {
+			return o.Name == name && !slices.ContainsFunc(a.Operations.List, func(x cib.Operation) bool { return sameOperation(&x, &o) })
+		})
+	}
+	return !slices.ContainsFunc(list, func(r *cib.Resource) bool { return !covers(r, list[0]) || !covers(list[0], r) })
+}
+
 // sameOperation compares what two operations say.
 func sameOperation(a, b *cib.Operation) bool {
 	return a.Name == b.Name && sameTime(a.Interval, b.Interval) && len(a.Params)+len(b.Params)+len(a.Meta)+len(b.Meta) == 0 && a.IDRef+b.IDRef == "" &&
@@ -315,17 +325,20 @@ func sameOperation(a, b *cib.Operation) bool {
 }
 
 // common takes the values that all resources have alike out of them, as a set.
-func common(list []*cib.Resource, id string, get func(*cib.Resource) *[]cib.AttributeSet) []cib.AttributeSet {
+func common(c *cib.Configuration, list []*cib.Resource, id string, get func(*cib.Resource) *[]cib.AttributeSet) []cib.AttributeSet {
 	first := *get(list[0])
-	if len(first) != 1 || first[0].IDRef != "" || len(first[0].Rules) > 0 {
+	if slices.ContainsFunc(list, func(r *cib.Resource) bool {
+		sets := *get(r)
+		return len(sets) != 1 || !options.Plain(sets) || len(cib.References(c, sets[0].ID)) > 0
+	}) {
 		return nil
 	}
 	out := cib.AttributeSet{ID: id}
 	for _, p := range first[0].Pairs {
-		alike := p.Name != "" && p.IDRef == ""
+		alike := p.Name != ""
 		for _, r := range list[1:] {
 			v, ok := cib.Value(*get(r), p.Name)
-			alike = alike && ok && v == p.Value && len(*get(r)) == 1
+			alike = alike && ok && v == p.Value
 		}
 		if alike {
 			out.Pairs = append(out.Pairs, cib.NVPair{ID: id + "-" + p.Name, Name: p.Name, Value: p.Value})
