@@ -231,12 +231,14 @@ func (s *State) tookPartSince(resource string, to *cib.HistoryOp) bool {
 
 // historyState is what the history of a node says about a resource.
 type historyState struct {
-	active   bool // it may be active, which it may also be after a failure
-	promoted bool
-	failed   bool   // the newest operation has failed, so that a decision recovers the resource
-	unprobed bool   // the last probe could not be made, and nothing was done since
-	call     int64  // the highest call id
-	digest   string // of the parameters with which it runs
+	// hasFailure says that an operation has failed, also if a later one has succeeded.
+	hasFailure bool
+	active     bool // it may be active, which it may also be after a failure
+	promoted   bool
+	failed     bool   // the newest operation has failed, so that a decision recovers the resource
+	unprobed   bool   // the last probe could not be made, and nothing was done since
+	call       int64  // the highest call id
+	digest     string // of the parameters with which it runs
 }
 
 // readHistory goes through the operations of a resource in the order in which they ended. A nil history says nothing.
@@ -273,6 +275,7 @@ func readHistory(h *cib.ResourceHistory) (known historyState) {
 			known.active, known.failed = true, !done || op.RC != rcOK
 			known.promoted = op.Operation == cib.OpPromote || known.promoted && (known.failed || op.Operation != cib.OpDemote)
 		}
+		known.hasFailure = known.hasFailure || known.failed
 	}
 	return known
 }

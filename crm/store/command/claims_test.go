@@ -334,3 +334,18 @@ func TestClaims_DerivedWhenTheLevelIsRaised(t *testing.T) {
 		t.Errorf("claims = %v, want %v", got, want)
 	}
 }
+
+// A promotion whose outcome is unknown is undone by a demote and a stop. The stop is still owed after the demote, which
+// an agent confirms also for an instance that does not run.
+func TestClaims_StopIsOwedAfterTheDemote(t *testing.T) {
+	t.Parallel()
+	l := newClaimLab(t, FeatureLevel)
+	l.run("start", "alpha", 0)
+	l.begin("promote", "alpha")
+	l.must(&Entry{Kind: KindNodes, Time: 5000, Nodes: &Nodes{Facts: []NodeFact{{Name: "alpha", Change: NodeJoined, Incarnation: 2, Boot: "b1"}}}})
+	l.run("monitor", "alpha", 7)
+	l.run("demote", "alpha", 0)
+	if list := l.s.UnsettledClaims(); len(list) != 1 || list[0].Doubt != DoubtNeedsStop {
+		t.Errorf("UnsettledClaims() = %+v, want one that needs a stop", list)
+	}
+}

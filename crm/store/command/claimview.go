@@ -52,6 +52,8 @@ func (s *State) UnsettledClaims() (list []UnsettledClaim) {
 		switch {
 		case c.State == ClaimUnprobed:
 			doubt = DoubtUnprobed
+		case known.active && c.State == ClaimNeedsStop && !known.hasFailure && online:
+			doubt = DoubtNeedsStop // the demote that comes before the stop has made it look well
 		case known.active && (known.failed || known.promoted || !c.Promoted):
 			continue
 		case !online:
