@@ -87,6 +87,9 @@ func (u *unpacker) status() {
 		if !n.IsRemoteKind() {
 			continue
 		}
+		if hasNotComeUp(c, n) {
+			n.Connection.Launcher.NotMigratable = true
+		}
 		if needsConnectionToStop(n) {
 			n.Shutdown, n.Standby = false, true
 		}
@@ -442,4 +445,17 @@ func (u *unpacker) nodeHistory(n *model.Node, s *cib.NodeState) {
 			setKind(g, model.GuestNode)
 		}
 	}
+}
+
+// hasNotComeUp reports whether the connection to a guest has failed on its host and has been stopped since. The guest
+// still needs a boot then, which a live migration would not give it.
+func hasNotComeUp(c *model.Cluster, n *model.Node) bool {
+	conn := n.Connection
+	if !n.Live || conn == nil || conn.Launcher == nil || len(conn.Active) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(conn.Launcher.Active, func(host *model.Node) bool {
+		count, _ := values.FailCount(c, conn, host, values.Failures{})
+		return count > 0
+	})
 }
