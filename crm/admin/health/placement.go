@@ -19,6 +19,8 @@ type Placement struct {
 	Served map[string]bool
 	// Stranded lists, by node, the services that would have none without it.
 	Stranded map[string][]string
+	// Unwatched names the resources that run, and whose monitors the cluster has yet to start, as after a maintenance.
+	Unwatched []string
 	// Unchecked are the nodes for which the cluster is too large to find that out at once.
 	Unchecked []string
 	// Err is that of the policy. The other fields mean nothing then.
@@ -48,7 +50,7 @@ func Place(v *admin.View, now time.Time) *Placement {
 		return &Placement{Err: err}
 	}
 	size := Size(in.Document)
-	l := &losses{in: in, now: d.Cluster, Placement: &Placement{Served: planned(d), Stranded: map[string][]string{}}}
+	l := &losses{in: in, now: d.Cluster, Placement: &Placement{Served: planned(d), Unwatched: unwatched(d), Stranded: map[string][]string{}}}
 	l.left = max(4, lossBudget/max(1, size))
 	var nodes []string
 	members := 0
@@ -91,6 +93,16 @@ func planned(d *policy.Decision) map[string]bool {
 		})
 	}
 	return names
+}
+
+// unwatched returns the resources for which a decision starts a recurring monitor where they are active already.
+func unwatched(d *policy.Decision) (ids []string) {
+	for _, a := range d.Cluster.Actions {
+		if r := a.Resource; a.InGraph && a.Task == cib.OpMonitor && a.Interval > 0 && r != nil && !r.FenceDevice && slices.Contains(r.Active, a.Node) {
+			ids = append(ids, r.ID)
+		}
+	}
+	return slices.Compact(ids)
 }
 
 // losses plays the loss of nodes.

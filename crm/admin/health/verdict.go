@@ -91,9 +91,15 @@ func (o *Outlook) verdict(notices []notice) *api.Verdict {
 	for _, s := range o.downServices() {
 		v.Down = append(v.Down, s.name)
 	}
+	quiet := func() bool {
+		return !slices.ContainsFunc(v.Notices, func(n notice) bool { return n.Severity != api.Info })
+	}
 	// Whatever a service waits for, the cluster is not healthy meanwhile.
-	if len(v.Down) > 0 && !slices.ContainsFunc(v.Notices, func(n notice) bool { return n.Severity != api.Info }) {
+	if len(v.Down) > 0 && quiet() {
 		v.Notices = append(v.Notices, notice{Level: levelWait, Severity: api.Recovering, What: admin.Some(v.Down) + " should run, and does not yet"})
+	}
+	if p := o.Placement; p != nil && o.State != nil && len(p.Unwatched) > 0 && quiet() {
+		v.Notices = append(v.Notices, notice{Level: levelWait, Severity: api.Recovering, What: "The monitor of " + admin.Some(p.Unwatched) + " has not run yet"})
 	}
 	slices.SortStableFunc(v.Notices, func(a, b notice) int {
 		return slices.Index(severities, a.Severity) - slices.Index(severities, b.Severity)
