@@ -117,6 +117,7 @@ func TestDrill_RemoteNodes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRemotes(t, func(w *world) {
+				w.shortenTurns()
 				m, services := victim(w), []string{"far", "guested", "boxed"}
 				foretold, began := w.drillOf(m.name), map[string]any{}
 				for _, id := range services {
@@ -128,7 +129,7 @@ func TestDrill_RemoteNodes(t *testing.T) {
 					m.noProcess = true
 					m.powerOff("it loses power")
 				}
-				w.run(w.now + 30*time.Second)
+				w.run(w.now + shortTurn + 30*time.Second)
 				for _, id := range services {
 					s, interrupted := foretold[id], began[id] != any(w.ledger.row(id).began)
 					onRemote := func(places []string) bool { return len(places) == 1 && w.machineByName(places[0]).name == s.Before[0] }

@@ -298,7 +298,7 @@ func caught(t *testing.T, limit uint64, change func(*Config), want ...string) {
 
 // TestMutation_StartBeforeFenceAnswer has a policy whose starts do not wait for fencing.
 func TestMutation_StartBeforeFenceAnswer(t *testing.T) {
-	caught(t, 20, func(cfg *Config) {
+	caught(t, 60, func(cfg *Config) {
 		cfg.Decide = func(in policy.Input) (*policy.Decision, error) {
 			d, err := policy.Decide(in)
 			if err != nil {

@@ -24,7 +24,11 @@ func (p *process) verdict() *api.Verdict {
 	name := p.m.name
 	local := &api.Local{Node: name, Leader: name, Quorate: p.n.Quorate(), Warnings: p.n.Warnings()}
 	local.Peers, _ = p.n.Peers()
-	v, err := health.Judge(admin.NewView(p.n.State(), local, name), p.wall())
+	leader := name
+	if !local.Quorate { // as the server has it
+		leader = ""
+	}
+	v, err := health.Judge(admin.NewView(p.n.State(), local, leader), p.wall())
 	if err != nil {
 		p.m.w.violate("policy", "%s cannot judge the cluster: %v", name, err)
 	}
