@@ -25,10 +25,10 @@ func (s *State) Authorize(p *acl.Policy, id acl.Identity, e *Entry) error {
 		if err != nil {
 			return err
 		}
-		if err := s.authorizeSecrets(p, id, e.Config, after); err != nil {
+		if err := s.secrets().authorizeSecrets(p, id, e.Config, after); err != nil {
 			return err
 		}
-		_, err = p.Authorize(id, acl.ConfigWrite, nil, &acl.Difference{Before: s.Document, After: after, Changes: e.Config.Changes, Sealed: s.ownSecrets(e.Config, after)})
+		_, err = p.Authorize(id, acl.ConfigWrite, nil, &acl.Difference{Before: s.Document, After: after, Changes: e.Config.Changes, Sealed: s.secrets().ownSecrets(e.Config, after)})
 		return err
 	case k.needs == nil:
 		_, err := p.Authorize(id, k.Verb, nil, nil)

@@ -103,13 +103,13 @@ func Apply(s *State, index, term uint64, data []byte) (next *State, out Outcome)
 		if out.Err = n.remember(s.Document, e); out.Err != nil {
 			return refuse(s, index, term, out)
 		}
-		n.redefined(&s.Document.Config, e.Time, &out)
-		if out.Err = n.checkLeftServices(s.Document, &out); out.Err != nil {
+		n.definitions().redefined(&s.Document.Config, e.Time, &out)
+		if out.Err = n.claims().checkLeftServices(s.Document, &out); out.Err != nil {
 			return refuse(s, index, term, out)
 		}
 	}
-	n.settleRemotes(s, e.Time, &out)
-	n.tried(out.Finished)
+	n.remotes().settleRemotes(s, e.Time, &out)
+	n.definitions().tried(out.Finished)
 	if out.DecisionNeeded || out.ConfigChanged {
 		n.StatusRevision = index
 	}
@@ -178,12 +178,12 @@ func (n *State) raiseFeature(level uint32, out *Outcome) error {
 		}
 	}
 	if n.Feature < Level2 && level >= Level2 {
-		n.secretsForAll()
+		n.secrets().secretsForAll()
 	}
 	before := n.Feature
 	n.Feature = level
 	if before < Level4 && level >= Level4 {
-		n.deriveClaims(out)
+		n.claims().deriveClaims(out)
 	}
 	return nil
 }

@@ -54,6 +54,7 @@ func (c *cluster) apply(e *Entry) Outcome {
 	if !bytes.Equal(before, after) {
 		c.t.Fatalf("Apply(kind %d) changed the state that it started from", e.Kind)
 	}
+	checkInvariants(c.t, next)
 	c.s = next
 	return out
 }

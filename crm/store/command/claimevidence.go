@@ -54,7 +54,7 @@ func claimTarget(p *Pending) string {
 }
 
 // claimDispatched sets the claim of an operation before the operation begins.
-func (n *State) claimDispatched(p *Pending, out *Outcome) {
+func (n claimPart) claimDispatched(p *Pending, out *Outcome) {
 	node := claimTarget(p)
 	if n.Feature < Level4 || n.Node(node) == nil {
 		return
@@ -71,7 +71,7 @@ func (n *State) claimDispatched(p *Pending, out *Outcome) {
 }
 
 // claimResult changes the claims by the result of an operation. It runs before the history takes the result.
-func (n *State) claimResult(p *Pending, r *Result, out *Outcome) {
+func (n claimPart) claimResult(p *Pending, r *Result, out *Outcome) {
 	if n.Feature < Level4 || !claimable(p) {
 		return
 	}
@@ -109,13 +109,13 @@ func (n *State) claimResult(p *Pending, r *Result, out *Outcome) {
 }
 
 // claimStarted takes the result of a start, a promotion or a live migration, which has left its claim on target.
-func (n *State) claimStarted(p *Pending, r *Result, target string, out *Outcome) {
+func (n claimPart) claimStarted(p *Pending, r *Result, target string, out *Outcome) {
 	old := n.Claim(p.Resource, target)
 	if n.Node(target) == nil {
 		return // it was removed meanwhile
 	}
 	if p.Task == cib.OpMigrateTo && (!old.Holds() || old.Source != p.Node) { // the target was fenced meanwhile
-		mayHaveArrived := r.Status == StatusDone && r.RC == rcOK && !n.isOff(n.Remote(target)) // after its boot
+		mayHaveArrived := r.Status == StatusDone && r.RC == rcOK && !n.remotes().isOff(n.Remote(target)) // after its boot
 		if old.Holds() || !mayHaveArrived {
 			return
 		}
@@ -135,7 +135,7 @@ func (n *State) claimStarted(p *Pending, r *Result, target string, out *Outcome)
 
 // claimInterruptedMigration is called when a node has probed or stopped a resource. It runs one operation of a resource at a time,
 // so a live migration from there that is not pending any more has ended without a result, and the hypervisor may still complete it.
-func (n *State) claimInterruptedMigration(p *Pending, out *Outcome) {
+func (n claimPart) claimInterruptedMigration(p *Pending, out *Outcome) {
 	for _, old := range n.claimsOf(p.Resource) {
 		if old.State == ClaimStarting && old.Source == p.Node && !n.pendingFor(old) {
 			c := *old
@@ -146,7 +146,7 @@ func (n *State) claimInterruptedMigration(p *Pending, out *Outcome) {
 }
 
 // claimMonitored takes the result of a probe or of a recurring monitor.
-func (n *State) claimMonitored(p *Pending, r *Result, out *Outcome) {
+func (n claimPart) claimMonitored(p *Pending, r *Result, out *Outcome) {
 	old := n.Claim(p.Resource, p.Node)
 	if old.Holds() && !n.proves(r, old) {
 		return
@@ -182,7 +182,7 @@ func (n *State) claimMonitored(p *Pending, r *Result, out *Outcome) {
 
 // forgetFormerPlaces is called when a node turns out to be unable to probe a resource. The resource may then be restarted only where
 // it is active now. The history tells such a node by its starts and stops, so it is erased where the resource ran earlier.
-func (n *State) forgetFormerPlaces(ed *cib.Editor, resource string) {
+func (n claimPart) forgetFormerPlaces(ed *cib.Editor, resource string) {
 	for _, st := range ed.Document().Status.Nodes {
 		if LastChange(st.Resource(resource)) != nil && !n.Claim(resource, st.Name).Holds() {
 			ed.DeleteHistory(ed.Node(st.Name, st.ID), resource)
@@ -191,7 +191,7 @@ func (n *State) forgetFormerPlaces(ed *cib.Editor, resource string) {
 }
 
 // proves reports whether a result of the claim's node is newer than all that has made the claim.
-func (s *State) proves(r *Result, c *Claim) bool {
+func (s claimPart) proves(r *Result, c *Claim) bool {
 	switch {
 	case r.CallID < c.Call:
 		return false
@@ -204,7 +204,7 @@ func (s *State) proves(r *Result, c *Claim) bool {
 }
 
 // pendingFor reports whether an operation is pending that has set the claim.
-func (s *State) pendingFor(c *Claim) bool {
+func (s claimPart) pendingFor(c *Claim) bool {
 	for i := range s.Pending {
 		if p := &s.Pending[i]; p.Resource == c.Resource && claimTarget(p) == c.Node {
 			return true
@@ -214,7 +214,7 @@ func (s *State) pendingFor(c *Claim) bool {
 }
 
 // claimsOfNewProcess is called when another process of a node joins. Call ids begin anew with it.
-func (n *State) claimsOfNewProcess(node string, rebooted bool) {
+func (n claimPart) claimsOfNewProcess(node string, rebooted bool) {
 	if len(n.Claims) == 0 {
 		return
 	}
@@ -241,12 +241,12 @@ func (n *State) claimsOfNewProcess(node string, rebooted bool) {
 // WithNewProcess returns the state with the claims as they will be when another process of a node has joined.
 func (s *State) WithNewProcess(node string, rebooted bool) *State {
 	n := *s
-	n.claimsOfNewProcess(node, rebooted)
+	n.claims().claimsOfNewProcess(node, rebooted)
 	return &n
 }
 
 // dropClaimsOf clears the claims of a node that is certainly off.
-func (n *State) dropClaimsOf(node string) {
+func (n claimPart) dropClaimsOf(node string) {
 	n.rewriteClaims(func(c *Claim) bool {
 		migrationEnded(c, node)
 		return c.Node != node
@@ -264,7 +264,7 @@ func migrationEnded(c *Claim, source string) {
 // the cluster may start, with two exceptions that only concern a node that is online. A probe that could not be made is made
 // again, and sets its claim again. And a resource that has left the configuration is given up if the cluster cannot stop it or is
 // not to: that is how a service is taken out of the cluster while it runs.
-func (n *State) claimForgotten(st *cib.NodeState, resource string, configured func(string) bool, out *Outcome) {
+func (n claimPart) claimForgotten(st *cib.NodeState, resource string, configured func(string) bool, out *Outcome) {
 	c, m := n.Claim(resource, st.Name), n.Node(st.Name)
 	if !c.Holds() || m == nil || !m.Online {
 		return
@@ -283,13 +283,13 @@ func (n *State) claimForgotten(st *cib.NodeState, resource string, configured fu
 }
 
 // leavesRemovedAlone reports whether the cluster does not stop resources on a node that have left the configuration.
-func (s *State) leavesRemovedAlone(st *cib.NodeState) bool {
+func (s claimPart) leavesRemovedAlone(st *cib.NodeState) bool {
 	return s.inMaintenance(st) || s.unmanagedByDefault() || s.managesNothing() ||
 		!cib.IsTrue(s.Property("stop-removed-resources"))
 }
 
 // managesNothing reports whether the whole cluster is in maintenance, or held for a move.
-func (s *State) managesNothing() bool {
+func (s claimPart) managesNothing() bool {
 	return s.Held() || cib.IsTrue(s.Property("maintenance-mode"))
 }
 
@@ -301,7 +301,7 @@ type ConfirmStopped struct {
 }
 
 // confirmStopped clears claims by the word of an administrator, and erases the history, so that a node which is online probes.
-func (n *State) confirmStopped(c *ConfirmStopped, out *Outcome) error {
+func (n claimPart) confirmStopped(c *ConfirmStopped, out *Outcome) error {
 	m := n.Node(c.Node)
 	if m == nil {
 		return fmt.Errorf("no node is called %q", c.Node)
@@ -330,7 +330,7 @@ func (n *State) confirmStopped(c *ConfirmStopped, out *Outcome) error {
 
 // confirmedResult turns a probe that could not be made into "cannot run here" where an administrator has confirmed that the
 // resource is stopped, as the node would report it if it had seen that itself.
-func (s *State) confirmedResult(p *Pending, r *Result) *Result {
+func (s claimPart) confirmedResult(p *Pending, r *Result) *Result {
 	c := s.Claim(p.Resource, p.Node)
 	if c == nil || c.State != ClaimConfirmed || p.Task != cib.OpMonitor || p.IntervalMS != 0 || r.Status != StatusNoSecrets {
 		return r

@@ -66,7 +66,7 @@ const (
 func (c *Claim) Holds() bool { return c != nil && c.State != ClaimConfirmed && c.State != ClaimGivenUp }
 
 // findClaim returns the place of a claim in State.Claims, or the place where it would be inserted.
-func (s *State) findClaim(resource, node string) (int, bool) {
+func (s claimPart) findClaim(resource, node string) (int, bool) {
 	return slices.BinarySearchFunc(s.Claims, [2]string{resource, node}, func(c *Claim, key [2]string) int {
 		if order := strings.Compare(c.Resource, key[0]); order != 0 {
 			return order
@@ -77,14 +77,14 @@ func (s *State) findClaim(resource, node string) (int, bool) {
 
 // Claim returns the claim of a node on a resource, or nil.
 func (s *State) Claim(resource, node string) *Claim {
-	if at, found := s.findClaim(resource, node); found {
+	if at, found := s.claims().findClaim(resource, node); found {
 		return s.Claims[at]
 	}
 	return nil
 }
 
 // claimsOf returns the claims of all nodes on a resource. The caller must not change the list.
-func (s *State) claimsOf(resource string) []*Claim {
+func (s claimPart) claimsOf(resource string) []*Claim {
 	from, _ := s.findClaim(resource, "")
 	to := from
 	for to < len(s.Claims) && s.Claims[to].Resource == resource {
@@ -104,7 +104,7 @@ func (s *State) ClaimedOn(node string) (resources []string) {
 }
 
 // claimedNodes returns the test whether ClaimedOn has anything for a node, for who asks of many nodes or of none.
-func (s *State) claimedNodes() func(node string) bool {
+func (s claimPart) claimedNodes() func(node string) bool {
 	var claimed map[string]bool // made at the first question
 	return func(node string) bool {
 		if claimed == nil {
@@ -120,7 +120,7 @@ func (s *State) claimedNodes() func(node string) bool {
 }
 
 // ownClaims copies the list of claims before the first change by an entry, so that the state before keeps its own.
-func (n *State) ownClaims(out *Outcome) {
+func (n claimPart) ownClaims(out *Outcome) {
 	if !out.claimsCopied {
 		n.Claims = slices.Clone(n.Claims)
 		out.claimsCopied = true
@@ -128,7 +128,7 @@ func (n *State) ownClaims(out *Outcome) {
 }
 
 // setClaim adds or replaces a claim. Below Level4 there are none.
-func (n *State) setClaim(c Claim, out *Outcome) {
+func (n claimPart) setClaim(c Claim, out *Outcome) {
 	at, found := n.findClaim(c.Resource, c.Node)
 	if n.Feature < Level4 || found && *n.Claims[at] == c {
 		return
@@ -142,7 +142,7 @@ func (n *State) setClaim(c Claim, out *Outcome) {
 }
 
 // dropClaim removes a claim if there is one.
-func (n *State) dropClaim(resource, node string, out *Outcome) {
+func (n claimPart) dropClaim(resource, node string, out *Outcome) {
 	at, found := n.findClaim(resource, node)
 	if !found {
 		return
@@ -154,7 +154,7 @@ func (n *State) dropClaim(resource, node string, out *Outcome) {
 }
 
 // rewriteClaims passes a copy of each claim to edit, which may change it and returns whether it stays.
-func (n *State) rewriteClaims(edit func(c *Claim) (keep bool)) {
+func (n claimPart) rewriteClaims(edit func(c *Claim) (keep bool)) {
 	var list []*Claim
 	for _, old := range n.Claims {
 		switch c := *old; {
@@ -176,7 +176,7 @@ func claimable(p *Pending) bool {
 }
 
 // claimFor returns the claim of a node on the resource of an operation, as it is or as a new one would be.
-func (s *State) claimFor(p *Pending, node string) Claim {
+func (s claimPart) claimFor(p *Pending, node string) Claim {
 	if c := s.Claim(p.Resource, node); c.Holds() && c.State != ClaimUnprobed {
 		return *c
 	}
@@ -184,7 +184,7 @@ func (s *State) claimFor(p *Pending, node string) Claim {
 }
 
 // deriveClaims gives a cluster that reaches Level4 the claims that its history and its unfinished operations imply.
-func (n *State) deriveClaims(out *Outcome) {
+func (n claimPart) deriveClaims(out *Outcome) {
 	for i := range n.Document.Status.Nodes {
 		st := &n.Document.Status.Nodes[i]
 		if n.Member(st.Name) == nil {
@@ -222,7 +222,7 @@ func LastChange(h *cib.ResourceHistory) (last *cib.HistoryOp) {
 }
 
 // tookPartSince reports whether the target of a live migration has run any operation of the resource since it was dispatched.
-func (s *State) tookPartSince(resource string, to *cib.HistoryOp) bool {
+func (s claimPart) tookPartSince(resource string, to *cib.HistoryOp) bool {
 	h := s.Document.Status.Node(to.MigrateTarget).Resource(resource)
 	return h != nil && slices.ContainsFunc(h.Operations, func(op cib.HistoryOp) bool {
 		return DecidedLater(&op, to) || byItself(&op) || op.Operation == cib.OpMigrateFrom && !DecidedLater(to, &op)

@@ -38,7 +38,7 @@ func (s *State) UnsettledClaims() (list []UnsettledClaim) {
 	if len(s.Claims) == 0 {
 		return nil
 	}
-	histories := s.claimedHistories()
+	histories := s.claims().claimedHistories()
 	var configured func(string) bool
 	for i, c := range s.Claims {
 		st := s.Document.Status.Node(c.Node)
@@ -63,7 +63,7 @@ func (s *State) UnsettledClaims() (list []UnsettledClaim) {
 		case h == nil:
 		case c.State == ClaimNeedsStop:
 			doubt = DoubtNeedsStop
-		case c.State == ClaimStarting && (c.Source == "" || !s.lapsed(c.Source, false)), s.arrives(c):
+		case c.State == ClaimStarting && (c.Source == "" || !s.claims().lapsed(c.Source, false)), s.claims().arrives(c):
 			continue
 		}
 		if doubt == DoubtNeedsProbe || doubt == DoubtUnprobed {
@@ -83,7 +83,7 @@ func (s *State) UnsettledClaims() (list []UnsettledClaim) {
 }
 
 // claimedHistories returns the history that belongs to each claim, or nil, with one pass over the status.
-func (s *State) claimedHistories() []*cib.ResourceHistory {
+func (s claimPart) claimedHistories() []*cib.ResourceHistory {
 	byNode := map[string]map[string]int{}
 	for i, c := range s.Claims {
 		if byNode[c.Node] == nil {
@@ -105,7 +105,7 @@ func (s *State) claimedHistories() []*cib.ResourceHistory {
 }
 
 // arrives reports whether the history of the source of a live migration tells a decision that the resource is on the claim's node.
-func (s *State) arrives(c *Claim) bool {
+func (s claimPart) arrives(c *Claim) bool {
 	if c.Source == "" || s.lapsed(c.Source, false) {
 		return false
 	}
@@ -117,7 +117,7 @@ func (s *State) arrives(c *Claim) bool {
 
 // showClaims writes the unsettled claims into the history of a decision's document, in terms that any reader of a CIB knows. So
 // plans, explanations and saved inputs agree with the decision. The policy's part is in docs/policy/state.md 14.
-func (s *State) showClaims(ed *cib.Editor) {
+func (s claimPart) showClaims(ed *cib.Editor) {
 	for _, c := range s.UnsettledClaims() {
 		n := ed.Node(c.Node, "")
 		if c.Doubt == DoubtNeedsProbe {

@@ -64,10 +64,10 @@ func (n *State) config(e *Entry, out *Outcome) error {
 		return err
 	}
 	if e.Who != nil {
-		if err := n.authorizeSecrets(n.rules(), *e.Who, c, doc); err != nil {
+		if err := n.secrets().authorizeSecrets(n.rules(), *e.Who, c, doc); err != nil {
 			return err
 		}
-		if _, err := n.rules().Authorize(*e.Who, acl.ConfigWrite, nil, &acl.Difference{Before: n.Document, After: doc, Changes: c.Changes, Sealed: n.ownSecrets(c, doc)}); err != nil {
+		if _, err := n.rules().Authorize(*e.Who, acl.ConfigWrite, nil, &acl.Difference{Before: n.Document, After: doc, Changes: c.Changes, Sealed: n.secrets().ownSecrets(c, doc)}); err != nil {
 			return err
 		}
 	}
@@ -77,7 +77,7 @@ func (n *State) config(e *Entry, out *Outcome) error {
 	}
 	n.Document = doc
 	for i := range c.Secrets {
-		if err := n.secretSet(c.Secrets[i], e.Actor, e.Time, out); err != nil {
+		if err := n.secrets().secretSet(c.Secrets[i], e.Actor, e.Time, out); err != nil {
 			return err
 		}
 	}

@@ -44,7 +44,7 @@ const (
 func (p *Pending) IsConnection() bool { return cib.IsConnectionAgent(p.Class, p.Provider, p.Type) }
 
 // connectionReports applies what the member that has proposed the entry says of its connections.
-func (n *State) connectionReports(e *Entry, out *Outcome) {
+func (n remotePart) connectionReports(e *Entry, out *Outcome) {
 	if m := n.Member(e.Origin); m == nil || !m.Online {
 		return
 	}
@@ -87,7 +87,7 @@ func (n *State) connectionReports(e *Entry, out *Outcome) {
 
 // admits reports whether the process of a report may take part. One that was fenced may not, and none while a fencing is under way:
 // nothing calls the device back.
-func (s *State) admits(report *ConnectionReport) bool {
+func (s remotePart) admits(report *ConnectionReport) bool {
 	r := s.Remote(report.Node)
 	switch {
 	case report.Incarnation == 0 || s.Member(report.Node) != nil:
@@ -110,12 +110,12 @@ func (p *Pending) Fences() bool { return p.Task == "stonith" && p.FenceOp != "on
 //
 // A migration is recorded as one step, a start on its target. So no decision finds a connection between two members, and one that
 // cannot be moved stays where it is.
-func (n *State) connectionUp(e *Entry, report *ConnectionReport, opening *Pending, out *Outcome) {
+func (n remotePart) connectionUp(e *Entry, report *ConnectionReport, opening *Pending, out *Outcome) {
 	name := report.Node
 	if was := n.Remote(name); !was.Vacant() && was.Relay == "" && n.IsContainer(name) {
 		// Its host has stopped meanwhile, and has lost the attributes that agents in the container keep there, such as promotion scores.
 		// They set them again when they are probed.
-		_ = n.forget(&Forget{Node: name}, out) // it fails for an unknown node only
+		_ = n.history().forget(&Forget{Node: name}, out) // it fails for an unknown node only
 	}
 	r := n.editRemote(name, out)
 	ed := cib.NewEditor(n.Document)
@@ -123,12 +123,12 @@ func (n *State) connectionUp(e *Entry, report *ConnectionReport, opening *Pendin
 	case opening != nil:
 		if former := n.Member(r.Relay); former != nil && former.Name != e.Origin {
 			ed.DeleteHistory(ed.Node(former.Name, NodeStateID(former.NodeID)), name)
-			n.dropPending(func(p *Pending) bool { return p.Node == former.Name && p.Resource == name }, out)
+			n.orders().dropPending(func(p *Pending) bool { return p.Node == former.Name && p.Resource == name }, out)
 		}
 		n.endOpening(opening, opening.Task != "monitor", out)
 		started := *opening
 		started.Task, started.ExpectedRC = "start", rcOK
-		n.finish(ed, &started, &Result{CallID: report.CallID, LastChange: e.Time / 1000}, out)
+		n.history().finish(ed, &started, &Result{CallID: report.CallID, LastChange: e.Time / 1000}, out)
 		r.Launcher = opening.Attributes["CRM_meta_container"]
 	case r.Absent: // it is back before its failure had any consequence, as in maintenance; a probe finds the connection
 		ed.DeleteHistory(ed.Node(e.Origin, ""), name)
@@ -140,7 +140,7 @@ func (n *State) connectionUp(e *Entry, report *ConnectionReport, opening *Pendin
 	case !r.Node.Online:
 		// Monitors may have failed only because the tools had nobody to ask. Their results count for nothing, and they begin anew.
 		for _, h := range ed.State(at).History {
-			n.dropRecurring(ed, at, ed.History(at, h.ID, cib.ResourceHistory{ID: h.ID}))
+			n.history().dropRecurring(ed, at, ed.History(at, h.ID, cib.ResourceHistory{ID: h.ID}))
 		}
 	}
 	r.Relay, r.Connection, r.Absent, r.Left, r.Node.Online = e.Origin, report.Connection, false, false, true
@@ -149,11 +149,11 @@ func (n *State) connectionUp(e *Entry, report *ConnectionReport, opening *Pendin
 	n.Document = ed.Document()
 }
 
-// newRemoteProcess has everything probed on a remote node whose daemon has started anew, as State.nodes does for a member.
-func (n *State) newRemoteProcess(ed *cib.Editor, at int, r *RemoteNode, report *ConnectionReport, out *Outcome) {
+// newRemoteProcess has everything probed on a remote node whose daemon has started anew, as memberPart.nodes does for a member.
+func (n remotePart) newRemoteProcess(ed *cib.Editor, at int, r *RemoteNode, report *ConnectionReport, out *Outcome) {
 	rebooted := r.Node.Boot != report.Boot && r.Node.Boot != "" && report.Boot != ""
-	n.sent(ed, at, "")
-	n.dropPending(func(p *Pending) bool { return p.Node == report.Node }, out)
+	n.history().sent(ed, at, "")
+	n.orders().dropPending(func(p *Pending) bool { return p.Node == report.Node }, out)
 	if rebooted {
 		ed.Forget(at)
 		n.dropAttributes(report.Node)
@@ -162,20 +162,20 @@ func (n *State) newRemoteProcess(ed *cib.Editor, at int, r *RemoteNode, report *
 		st.History, st.HasHistory = nil, false
 		ed.DeleteTransient(at, "shutdown")
 	}
-	n.claimsOfNewProcess(report.Node, rebooted)
+	n.claims().claimsOfNewProcess(report.Node, rebooted)
 	r.Node.Incarnation, r.Node.Boot, r.LastCall = report.Incarnation, report.Boot, 0
 }
 
 // endOpening takes the operation that has opened a connection from the pending ones.
-func (n *State) endOpening(opening *Pending, expected bool, out *Outcome) {
+func (n remotePart) endOpening(opening *Pending, expected bool, out *Outcome) {
 	id := opening.ID
-	n.dropPending(func(p *Pending) bool { return p.ID == id }, out)
+	n.orders().dropPending(func(p *Pending) bool { return p.ID == id }, out)
 	out.Finished[len(out.Finished)-1].Expected = expected
 }
 
 // connectionFailed records that a member does not reach a remote node. Decisions fence the node for a failed connection, so it is
 // recorded as one only if no other member reaches it either.
-func (n *State) connectionFailed(e *Entry, report *ConnectionReport, opening *Pending, out *Outcome) {
+func (n remotePart) connectionFailed(e *Entry, report *ConnectionReport, opening *Pending, out *Outcome) {
 	name := report.Node
 	if r := n.Remote(name); r != nil && r.Left && r.Launcher != "" && opening != nil && len(n.ClaimedOn(name)) > 0 {
 		n.endOpening(opening, false, out) // it is tried again; a failure would restart the guest under its services
@@ -187,7 +187,7 @@ func (n *State) connectionFailed(e *Entry, report *ConnectionReport, opening *Pe
 		p = *opening
 		p.Task, p.ExpectedRC = "start", rcOK
 	}
-	n.dropPending(func(q *Pending) bool { return q.Node == e.Origin && q.Resource == name }, out)
+	n.orders().dropPending(func(q *Pending) bool { return q.Node == e.Origin && q.Resource == name }, out)
 	ed := cib.NewEditor(n.Document)
 	at := ed.Node(e.Origin, "")
 	elsewhere := len(report.ReachedBy) > 0
@@ -195,7 +195,7 @@ func (n *State) connectionFailed(e *Entry, report *ConnectionReport, opening *Pe
 	case elsewhere:
 		n.passConnectionOn(ed, at, &p, result, out)
 	case opening != nil:
-		n.finish(ed, &p, result, out)
+		n.history().finish(ed, &p, result, out)
 	case h != nil:
 		n.failConnection(ed, h, &p, result, out)
 	}
@@ -217,11 +217,11 @@ func (n *State) connectionFailed(e *Entry, report *ConnectionReport, opening *Pe
 }
 
 // failConnection records the failure of an active connection under its recurring monitor, to which reconnect_interval refers.
-func (n *State) failConnection(ed *cib.Editor, h *cib.ResourceHistory, p *Pending, result *Result, out *Outcome) {
+func (n remotePart) failConnection(ed *cib.Editor, h *cib.ResourceHistory, p *Pending, result *Result, out *Outcome) {
 	for _, op := range h.Operations {
 		if op.Operation == "monitor" && op.Interval > 0 && expectedRC(op.TransitionKey) == rcOK && !strings.HasSuffix(op.ID, "_last_failure_0") {
 			result.Recurring = &RecurringKey{Resource: p.Resource, Task: "monitor", IntervalMS: op.Interval}
-			n.recurring(ed, result, out)
+			n.history().recurring(ed, result, out)
 			return
 		}
 	}
@@ -230,7 +230,7 @@ func (n *State) failConnection(ed *cib.Editor, h *cib.ResourceHistory, p *Pendin
 }
 
 // passConnectionOn has a connection count as stopped on a member that cannot hold it, and keeps it away from there by the fail count.
-func (n *State) passConnectionOn(ed *cib.Editor, at int, p *Pending, result *Result, out *Outcome) {
+func (n remotePart) passConnectionOn(ed *cib.Editor, at int, p *Pending, result *Result, out *Outcome) {
 	ed.DeleteHistory(at, p.Resource)
 	failure := *result
 	failure.CallID--
@@ -243,7 +243,7 @@ func (n *State) passConnectionOn(ed *cib.Editor, at int, p *Pending, result *Res
 }
 
 // recordFailure writes the last failure of a connection, and counts it.
-func (n *State) recordFailure(ed *cib.Editor, at int, p *Pending, r *Result, fatal bool, out *Outcome) {
+func (n remotePart) recordFailure(ed *cib.Editor, at int, p *Pending, r *Result, fatal bool, out *Outcome) {
 	op := entryOf(p, r)
 	op.ID, op.OpDigest = p.Resource+"_last_failure_0", ""
 	ed.Record(at, ed.History(at, p.Resource, cib.ResourceHistory{ID: p.Resource, Class: p.Class, Provider: p.Provider, Type: p.Type}), op)
@@ -252,7 +252,7 @@ func (n *State) recordFailure(ed *cib.Editor, at int, p *Pending, r *Result, fat
 }
 
 // connectionResult takes the result of an operation of a connection, and reports whether it belongs into the history.
-func (n *State) connectionResult(p *Pending, r *Result, out *Outcome) bool {
+func (n remotePart) connectionResult(p *Pending, r *Result, out *Outcome) bool {
 	if remote := n.Remote(p.Resource); remote != nil && remote.Relay == p.Node && p.Task == "stop" && r.Status == StatusDone {
 		out.disconnected = append(out.disconnected, p.Resource)
 	}
@@ -261,19 +261,19 @@ func (n *State) connectionResult(p *Pending, r *Result, out *Outcome) bool {
 
 // disconnect follows the stop of a connection. A node on which nothing may run has left in order. Of any other all stays known, so
 // that the next decision connects to it again or has it fenced.
-func (n *State) disconnect(name string, timeMS int64, out *Outcome) {
+func (n remotePart) disconnect(name string, timeMS int64, out *Outcome) {
 	r, leaving := n.editRemote(name, out), n.TransientValue(name, "shutdown").Set
 	if leaving && n.IsContainer(name) && n.Claim(r.Launcher, r.Relay).Holds() {
 		// The container ends with its daemon. Until its monitor has found that, services would wait for it to answer again.
-		_ = n.fail(&Fail{Resource: r.Launcher, Node: r.Relay}, "it was stopped from outside the cluster", timeMS, out) // without a history it is probed
+		_ = n.history().fail(&Fail{Resource: r.Launcher, Node: r.Relay}, "it was stopped from outside the cluster", timeMS, out) // without a history it is probed
 	}
 	r.Relay, r.Node.Online = "", false
 	ed := cib.NewEditor(n.Document)
 	at := ed.Node(name, name)
 	ed.DeleteTransient(at, "shutdown")
 	if len(n.ClaimedOn(name)) == 0 && !r.Absent {
-		n.sent(ed, at, "")
-		n.dropPending(func(p *Pending) bool { return p.Node == name }, out)
+		n.history().sent(ed, at, "")
+		n.orders().dropPending(func(p *Pending) bool { return p.Node == name }, out)
 		ed.Forget(at)
 		n.dropAttributes(name)
 		r.Node.Incarnation, r.Absent, r.Left = 0, leaving, false
@@ -290,7 +290,7 @@ func (n *State) disconnect(name string, timeMS int64, out *Outcome) {
 const TaskAssumeStopped = "assume_stopped"
 
 // assumeStopped records a probe that has found nothing, unless more is known by now.
-func (n *State) assumeStopped(ed *cib.Editor, at int, a InternalAction) {
+func (n remotePart) assumeStopped(ed *cib.Editor, at int, a InternalAction) {
 	if n.Claim(a.Resource, a.Node).Holds() || ed.State(at).Resource(a.Resource) != nil {
 		return
 	}

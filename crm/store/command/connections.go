@@ -17,8 +17,8 @@ func NotJoined(name string) string {
 
 // showRemotes tells a decision what is known of remote nodes beyond their history (docs/policy/state.md 4). It returns the entries that
 // the list of nodes lacks.
-func (s *State) showRemotes(ed *cib.Editor) []cib.Node {
-	configured, claimed := connections(&s.Document.Config), s.claimedNodes()
+func (s remotePart) showRemotes(ed *cib.Editor) []cib.Node {
+	configured, claimed := connections(&s.Document.Config), s.claims().claimedNodes()
 	for _, name := range slices.Sorted(maps.Keys(configured)) {
 		r := s.Remote(name)
 		showReach(ed, name, r)
@@ -57,7 +57,7 @@ func showVacant(ed *cib.Editor, name string) {
 
 // cannotConnect has every member answer the probe of a connection with "not installed". An attempt to start it would fail, and have a
 // guest restarted before anybody can let it join.
-func (s *State) cannotConnect(ed *cib.Editor, name, reason string) {
+func (s remotePart) cannotConnect(ed *cib.Editor, name, reason string) {
 	ed.Forget(ed.Node(name, name))
 	for _, m := range s.Members {
 		if !m.Online || m.Removed {

@@ -7,7 +7,7 @@ import (
 )
 
 // redefined keeps what the cluster must remember of the resources that a change of the configuration adds, changes or removes.
-func (n *State) redefined(before *cib.Configuration, timeMS int64, out *Outcome) {
+func (n definitionPart) redefined(before *cib.Configuration, timeMS int64, out *Outcome) {
 	if n.Feature < Level4 {
 		return
 	}
@@ -15,8 +15,8 @@ func (n *State) redefined(before *cib.Configuration, timeMS int64, out *Outcome)
 	n.markUntried(was, now)
 	n.keepRemoved(before, was, now, timeMS)
 	if len(now) > 0 {
-		n.handOverRenamed(before, was, now, out)
-		n.claimSuccessors(was, now, out)
+		n.claims().handOverRenamed(before, was, now, out)
+		n.claims().claimSuccessors(was, now, out)
 	}
 }
 
@@ -25,7 +25,7 @@ func (s *State) WithConfiguration(c *cib.Configuration, timeMS int64) *State {
 	n, doc := *s, *s.Document
 	doc.Config, n.Document = *c, &doc
 	n.keepTime(&Entry{Time: timeMS})
-	n.redefined(&s.Document.Config, timeMS, &Outcome{})
+	n.definitions().redefined(&s.Document.Config, timeMS, &Outcome{})
 	return &n
 }
 

@@ -4,7 +4,7 @@ import "github.com/quorate/quorate/crm/cib"
 
 // showDeleted tells a decision of the nodes that no resource provides any more. Each has to stay a node while resources may run there:
 // by the history of its connection or, when that is closed, by one of the entries that are returned.
-func (s *State) showDeleted(ed *cib.Editor, configured map[string]connection) (entries []cib.Node) {
+func (s remotePart) showDeleted(ed *cib.Editor, configured map[string]connection) (entries []cib.Node) {
 	for _, r := range s.Remotes {
 		name := r.Node.Name
 		if _, ok := configured[name]; ok || r.Vacant() {
@@ -36,7 +36,7 @@ func (s *State) showDeleted(ed *cib.Editor, configured map[string]connection) (e
 }
 
 // showHeld puts back the history of an open connection that a refresh has erased. No probe would find one that is not configured.
-func (s *State) showHeld(ed *cib.Editor, r *RemoteNode) {
+func (s remotePart) showHeld(ed *cib.Editor, r *RemoteNode) {
 	name, relay := r.Node.Name, s.Member(r.Relay)
 	if relay == nil || s.Document.Status.Node(relay.Name).Resource(name) != nil {
 		return
@@ -50,7 +50,7 @@ func (s *State) showHeld(ed *cib.Editor, r *RemoteNode) {
 }
 
 // completeConnection adds to the history h of a deleted connection on a member what the configuration has said of it.
-func (s *State) completeConnection(ed *cib.Editor, member *cib.NodeState, h *cib.ResourceHistory) {
+func (s remotePart) completeConnection(ed *cib.Editor, member *cib.NodeState, h *cib.ResourceHistory) {
 	r := s.Remote(h.ID)
 	if r.Vacant() && s.Member(h.ID) == nil {
 		showVacant(ed, h.ID) // else it would be fenced as one that was never seen

@@ -114,7 +114,7 @@ func TestConcernsOthers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := s.concernsOthers(c, after, row.secret); got != row.want {
+		if got := s.secrets().concernsOthers(c, after, row.secret); got != row.want {
 			t.Errorf("%s: concernsOthers() = %v", row.name, got)
 		}
 	}

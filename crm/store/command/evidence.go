@@ -27,7 +27,7 @@ type Contact struct {
 }
 
 // fencedAs adds a fencing to the history. Only the newest keep their evidence.
-func (n *State) fencedAs(rec FencingRecord) {
+func (n fencingPart) fencedAs(rec FencingRecord) {
 	n.Fencing = appendBounded(n.Fencing, rec, maxFencingHistory)
 	if old := len(n.Fencing) - 1 - keptEvidence; old >= 0 {
 		n.Fencing[old].Evidence = nil
@@ -35,7 +35,7 @@ func (n *State) fencedAs(rec FencingRecord) {
 }
 
 // askedFencing notes who wants a node fenced: the policy fences a node that has the attribute terminate.
-func (n *State) askedFencing(e *Entry, out *Outcome) {
+func (n fencingPart) askedFencing(e *Entry, out *Outcome) {
 	for i := range e.Attributes {
 		a := &e.Attributes[i]
 		if a.Name != "terminate" || n.Feature < Level2 || n.Node(a.Node) == nil {
@@ -43,7 +43,7 @@ func (n *State) askedFencing(e *Entry, out *Outcome) {
 		}
 		m := n.editMember(a.Node)
 		if m == nil {
-			m = &n.editRemote(a.Node, out).Node
+			m = &n.remotes().editRemote(a.Node, out).Node
 		}
 		if m.Asker = e.Actor; e.Who != nil && e.Who.User != "" {
 			m.Asker = e.Who.User
@@ -55,7 +55,7 @@ func (n *State) askedFencing(e *Entry, out *Outcome) {
 }
 
 // withdrawn reports whether an action is a fencing that was asked for, and is not any more.
-func (n *State) withdrawn(p *Pending) bool {
+func (n fencingPart) withdrawn(p *Pending) bool {
 	if n.Feature < Level4 || !p.Fences() || p.Reason != cib.FencingRequested || n.TransientValue(p.Target, "terminate").Set {
 		return false
 	}
@@ -66,7 +66,7 @@ func (n *State) withdrawn(p *Pending) bool {
 }
 
 // asker is who asked for a fencing; "" = the cluster decided on it by itself.
-func (n *State) asker(target string) string {
+func (n fencingPart) asker(target string) string {
 	m := n.Node(target)
 	if m == nil || m.Asker == "" {
 		return ""
@@ -80,7 +80,7 @@ func (n *State) asker(target string) string {
 }
 
 // lastRecords keeps what a node that was fenced tells of its end.
-func (n *State) lastRecords(name string, list []string) {
+func (n fencingPart) lastRecords(name string, list []string) {
 	for i := len(n.Fencing) - 1; i >= 0; i-- {
 		f := &n.Fencing[i]
 		if f.Target != name || !f.OK || f.Op == "on" {

@@ -12,7 +12,7 @@ import (
 const asyncMonitor = "asyncmon"
 
 // fail records a failure of an active resource, so that it is recovered as after a failed monitor.
-func (n *State) fail(f *Fail, reason string, timeMS int64, out *Outcome) error {
+func (n historyPart) fail(f *Fail, reason string, timeMS int64, out *Outcome) error {
 	id, err := n.stateID(f.Node)
 	if err != nil {
 		return err

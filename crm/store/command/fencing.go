@@ -58,10 +58,10 @@ func (s *State) FencingFailures(target string) (list []FencingRecord) {
 }
 
 // AwaitsFencing reports whether the success of a fencing that is not pending any more would be recorded, as late.
-func (s *State) AwaitsFencing(id ActionID) bool { return s.unanswered(id) >= 0 }
+func (s *State) AwaitsFencing(id ActionID) bool { return s.fencings().unanswered(id) >= 0 }
 
 // unanswered is the place of the record of a fencing that was given up, if there is no newer one of it; else -1.
-func (s *State) unanswered(id ActionID) int {
+func (s fencingPart) unanswered(id ActionID) int {
 	for i := len(s.Fencing) - 1; i >= 0; i-- {
 		if s.Fencing[i].ID == id {
 			if s.Fencing[i].OK {
@@ -74,7 +74,7 @@ func (s *State) unanswered(id ActionID) int {
 }
 
 // fenced ends a pending fencing by the answer of its executor.
-func (n *State) fenced(p *Pending, r *Result, timeMS int64, out *Outcome) {
+func (n fencingPart) fenced(p *Pending, r *Result, timeMS int64, out *Outcome) {
 	rec := fencingRecord(p, r.ExitReason, timeMS, n.Index)
 	rec.Device, rec.OK, rec.Evidence, rec.Actor = r.Device, r.RC == 0 && r.Status == StatusDone, r.Evidence, n.asker(p.Target)
 	n.fencedAs(rec)
@@ -94,7 +94,7 @@ func fencingRecord(p *Pending, detail string, timeMS int64, index uint64) Fencin
 }
 
 // fencedLate records a success that nobody waited for any more.
-func (n *State) fencedLate(r *Result, timeMS int64) {
+func (n fencingPart) fencedLate(r *Result, timeMS int64) {
 	at := n.unanswered(r.ID)
 	if at < 0 || r.RC != 0 || r.Status != StatusDone || n.Fencing[at].By != r.Node {
 		return
@@ -107,7 +107,7 @@ func (n *State) fencedLate(r *Result, timeMS int64) {
 
 // ownFencing records a fencing that a node without quorum decided on. By the time it is told, the target may be back: what
 // was switched off is the process that had been admitted then, and not a later one.
-func (n *State) ownFencing(r *Result, timeMS int64, out *Outcome) {
+func (n fencingPart) ownFencing(r *Result, timeMS int64, out *Outcome) {
 	p := *r.Local
 	target := n.Member(p.Target)
 	if p.Node != r.Node || p.Target == r.Node || target == nil || n.HasFencing(r.Node, r.ID) {
@@ -121,7 +121,7 @@ func (n *State) ownFencing(r *Result, timeMS int64, out *Outcome) {
 	if rec.OK && !rec.Late {
 		n.down(p.Target, timeMS, out)
 		if r.Notifications != nil {
-			n.addNotifications(*r.Notifications)
+			n.orders().addNotifications(*r.Notifications)
 		}
 	}
 	out.DecisionNeeded = true
@@ -134,18 +134,18 @@ func (s *State) HasFencing(by string, id ActionID) bool {
 
 // giveUpFencing ends the pending fencings that match; whether they were or will be done is unknown. Who still
 // wants the target fenced must ask again.
-func (n *State) giveUpFencing(match func(*Pending) bool, detail string, timeMS int64, out *Outcome) {
+func (n fencingPart) giveUpFencing(match func(*Pending) bool, detail string, timeMS int64, out *Outcome) {
 	for i := range n.Pending {
 		if p := &n.Pending[i]; p.Task == cib.OpFence && match(p) {
 			n.fencedAs(fencingRecord(p, detail, timeMS, n.Index))
 		}
 	}
-	n.dropPending(func(p *Pending) bool { return p.Task == cib.OpFence && match(p) }, out)
+	n.orders().dropPending(func(p *Pending) bool { return p.Task == cib.OpFence && match(p) }, out)
 }
 
 // resumeFencing gives the fencings that a node has under way to the new process of it. The runner of the machine
 // goes on with them, and the new process asks it for the very same runs: to begin them elsewhere would cut the target's power twice.
-func (n *State) resumeFencing(node string, incarnation uint64) {
+func (n fencingPart) resumeFencing(node string, incarnation uint64) {
 	n.Pending = slices.Clone(n.Pending)
 	for i := range n.Pending {
 		if p := &n.Pending[i]; p.Task == cib.OpFence && p.Node == node {
@@ -156,7 +156,7 @@ func (n *State) resumeFencing(node string, incarnation uint64) {
 
 // unfenced records that a node may use what its devices guard, and under which definitions of them
 // (docs/policy/actions.md 13.4).
-func (n *State) unfenced(p *Pending, timeMS int64) {
+func (n fencingPart) unfenced(p *Pending, timeMS int64) {
 	id, err := n.stateID(p.Target)
 	if err != nil {
 		return
@@ -173,16 +173,16 @@ func (n *State) unfenced(p *Pending, timeMS int64) {
 }
 
 // down records that a node is certainly off.
-func (n *State) down(name string, timeMS int64, out *Outcome) {
+func (n fencingPart) down(name string, timeMS int64, out *Outcome) {
 	id, err := n.stateID(name)
 	if err != nil {
 		return
 	}
 	ed := cib.NewEditor(n.Document)
 	i := ed.Node(name, id)
-	n.sent(ed, i, "")
+	n.history().sent(ed, i, "")
 	ed.Forget(i)
-	n.dropClaimsOf(name)
+	n.claims().dropClaimsOf(name)
 	n.dropAttributes(name)
 	st := ed.State(i)
 	st.InCCM, st.CRMD, st.Join, st.Expected = "0", "0", "down", "down"
@@ -192,20 +192,20 @@ func (n *State) down(name string, timeMS int64, out *Outcome) {
 			m.Fenced = m.Incarnation
 		}
 		if m.Online {
-			n.lostAgain(m, timeMS)
+			n.members().lostAgain(m, timeMS)
 		}
 		m.Online, m.Incarnation = false, 0
-		n.relayLost(name, false, out)
+		n.remotes().relayLost(name, false, out)
 	}
 	if n.Remote(name) != nil {
-		n.remoteDown(name, out)
+		n.remotes().remoteDown(name, out)
 	}
 	n.giveUpFencing(func(p *Pending) bool { return p.Node == name && p.Target != name }, name+" is off and has not answered", timeMS, out)
-	n.dropPending(func(p *Pending) bool { return p.Node == name || p.Target == name }, out)
+	n.orders().dropPending(func(p *Pending) bool { return p.Node == name || p.Target == name }, out)
 	out.MembersChanged, out.DecisionNeeded = true, true
 }
 
-func (n *State) confirmDown(name, actor string, timeMS int64, out *Outcome) error {
+func (n fencingPart) confirmDown(name, actor string, timeMS int64, out *Outcome) error {
 	if _, err := n.stateID(name); err != nil {
 		return err
 	}

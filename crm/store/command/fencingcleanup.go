@@ -10,7 +10,7 @@ type FencingCleanup struct {
 	Node string `cbor:"1,keyasint,omitempty"` // "" = all
 }
 
-func (n *State) cleanUpFencings(node string) {
+func (n fencingPart) cleanUpFencings(node string) {
 	n.Fencing = slices.Clone(n.Fencing)
 	for i := range n.Fencing {
 		if f := &n.Fencing[i]; node == "" || strings.EqualFold(f.Target, node) {

@@ -35,7 +35,7 @@ type KindInfo struct {
 	// Verb is what a client must be allowed to do to propose it; "" = it is made by the cluster itself.
 	Verb acl.Verb
 	// Overtakes says that it tells something which actions rely on, such as a node that went or came: a decision that is
-	// being worked out counts for nothing then. See controller.Leader.
+	// being worked out counts for nothing then. See decisions.go in crm/node/controller.
 	Overtakes bool
 
 	body  func(e *Entry) bool // whether the entry has what its kind needs; nil = it may be empty
@@ -54,20 +54,22 @@ var Kinds = []KindInfo{
 		audit: func(e *Entry, data map[string]any) { data["name"] = e.Bootstrap.First.Name }},
 	{Kind: KindMemberAdd, Level: Level1, Name: "member-add", Overtakes: true,
 		body:  func(e *Entry) bool { return e.MemberAdd != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.memberAdd(e.MemberAdd, e.Time, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.members().memberAdd(e.MemberAdd, e.Time, out) },
 		audit: func(e *Entry, data map[string]any) { data["name"] = e.MemberAdd.Name }},
 	{Kind: KindMemberRemove, Level: Level1, Name: "member-remove", Verb: acl.MemberRemove, Overtakes: true,
 		needs: func(_ *State, e *Entry) []acl.Need { return on(acl.MemberRemove, "node:"+e.MemberRemove.Name) },
 		body:  func(e *Entry) bool { return e.MemberRemove != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.memberRemove(e.MemberRemove.Name, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error {
+			return n.members().memberRemove(e.MemberRemove.Name, out)
+		},
 		audit: func(e *Entry, data map[string]any) { data["name"] = e.MemberRemove.Name }},
 	{Kind: KindTokenAdd, Level: Level1, Name: "token-add",
 		body:  func(e *Entry) bool { return e.TokenAdd != nil },
-		apply: func(n *State, e *Entry, _ *Outcome) error { return n.tokenAdd(*e.TokenAdd, e.Time) },
+		apply: func(n *State, e *Entry, _ *Outcome) error { return n.members().tokenAdd(*e.TokenAdd, e.Time) },
 		audit: func(e *Entry, data map[string]any) { data["token"], data["name"] = e.TokenAdd.ID, e.TokenAdd.Node }},
 	{Kind: KindTokenDrop, Level: Level1, Name: "token-drop", Verb: acl.TokenRevoke,
 		body:  func(e *Entry) bool { return e.TokenDrop != nil },
-		apply: func(n *State, e *Entry, _ *Outcome) error { return n.tokenDrop(e.TokenDrop.ID) },
+		apply: func(n *State, e *Entry, _ *Outcome) error { return n.members().tokenDrop(e.TokenDrop.ID) },
 		audit: func(e *Entry, data map[string]any) { data["token"] = e.TokenDrop.ID }},
 	{Kind: KindConfig, Level: Level1, Name: "config", Verb: acl.ConfigWrite,
 		body:  func(e *Entry) bool { return e.Config != nil },
@@ -76,8 +78,8 @@ var Kinds = []KindInfo{
 	{Kind: KindNodes, Level: Level1, Name: "nodes", Overtakes: true,
 		body: func(e *Entry) bool { return e.Nodes != nil },
 		apply: func(n *State, e *Entry, out *Outcome) error {
-			reports := n.firstReports(e.Nodes.Facts)
-			if err := n.nodes(e.Nodes.Facts, e.Time, out); err != nil || len(reports) == 0 {
+			reports := n.members().firstReports(e.Nodes.Facts)
+			if err := n.members().nodes(e.Nodes.Facts, e.Time, out); err != nil || len(reports) == 0 {
 				return err
 			}
 			return n.attributes(reports, out)
@@ -91,12 +93,12 @@ var Kinds = []KindInfo{
 		}},
 	{Kind: KindDispatch, Level: Level1, Name: "dispatch",
 		body:  func(e *Entry) bool { return e.Dispatch != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.dispatch(e.Dispatch, e.Time, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.orders().dispatch(e.Dispatch, e.Time, out) },
 		audit: func(e *Entry, data map[string]any) {
 			data["decision"] = fmt.Sprintf("%d.%d", e.Dispatch.Term, e.Dispatch.Transition)
 		}},
-	{Kind: KindResults, Level: Level1, Name: "results", // overtakes where a fencing is among them: see controller.Leader
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.results(e.Results, e.Time, out) },
+	{Kind: KindResults, Level: Level1, Name: "results", // overtakes where a fencing is among them: see overtakes in crm/node/controller
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.orders().results(e.Results, e.Time, out) },
 		audit: func(e *Entry, data map[string]any) { data["results"] = len(e.Results) }},
 	{Kind: KindAttributes, Level: Level1, Name: "attributes", Verb: acl.NodeAttribute, needs: attributeNeeds,
 		apply: func(n *State, e *Entry, out *Outcome) error {
@@ -105,7 +107,7 @@ var Kinds = []KindInfo{
 					return err
 				}
 			}
-			n.askedFencing(e, out)
+			n.fencings().askedFencing(e, out)
 			return n.attributes(e.Attributes, out)
 		},
 		audit: func(e *Entry, data map[string]any) {
@@ -123,13 +125,13 @@ var Kinds = []KindInfo{
 			return []acl.Need{{Verb: acl.HistoryForget, Object: acl.Within(s.Document, e.Forget.Resource)}}
 		},
 		body:  func(e *Entry) bool { return e.Forget != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.forget(e.Forget, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.history().forget(e.Forget, out) },
 		audit: func(e *Entry, data map[string]any) { data["resource"], data["name"] = e.Forget.Resource, e.Forget.Node }},
 	{Kind: KindConfirmDown, Level: Level1, Name: "confirm-down", Verb: acl.FenceConfirm, Overtakes: true,
 		needs: func(_ *State, e *Entry) []acl.Need { return on(acl.FenceConfirm, "node:"+e.ConfirmDown.Node) },
 		body:  func(e *Entry) bool { return e.ConfirmDown != nil },
 		apply: func(n *State, e *Entry, out *Outcome) error {
-			return n.confirmDown(e.ConfirmDown.Node, e.Actor, e.Time, out)
+			return n.fencings().confirmDown(e.ConfirmDown.Node, e.Actor, e.Time, out)
 		},
 		audit: func(e *Entry, data map[string]any) { data["name"] = e.ConfirmDown.Node }},
 	{Kind: KindTickets, Level: Level1, Name: "tickets", Verb: acl.TicketWrite, Overtakes: true,
@@ -156,34 +158,36 @@ var Kinds = []KindInfo{
 		audit: func(e *Entry, data map[string]any) { data["seq"] = e.AuditHead.Seq }},
 	{Kind: KindMemberUpdate, Level: Level1, Name: "member-update",
 		body:  func(e *Entry) bool { return e.MemberUpdate != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.memberUpdate(e.MemberUpdate, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.members().memberUpdate(e.MemberUpdate, out) },
 		audit: func(e *Entry, data map[string]any) { data["name"] = e.MemberUpdate.Name }},
 	{Kind: KindSecretSet, Level: Level1, Name: "secret-set", Verb: acl.SecretWrite,
 		needs: func(_ *State, e *Entry) []acl.Need { return on(acl.SecretWrite, "secret:"+e.SecretSet.Name) },
 		body:  func(e *Entry) bool { return e.SecretSet != nil },
 		apply: func(n *State, e *Entry, out *Outcome) error {
-			return n.secretSet(*e.SecretSet, e.Actor, e.Time, out)
+			return n.secrets().secretSet(*e.SecretSet, e.Actor, e.Time, out)
 		},
 		audit: func(e *Entry, data map[string]any) { data["secret"] = e.SecretSet.Name }},
 	{Kind: KindSecretDrop, Level: Level1, Name: "secret-drop", Verb: acl.SecretWrite,
 		needs: func(_ *State, e *Entry) []acl.Need { return on(acl.SecretWrite, "secret:"+e.SecretDrop.Name) },
 		body:  func(e *Entry) bool { return e.SecretDrop != nil },
-		apply: func(n *State, e *Entry, _ *Outcome) error { return n.secretDrop(e.SecretDrop.Name) },
+		apply: func(n *State, e *Entry, _ *Outcome) error { return n.secrets().secretDrop(e.SecretDrop.Name) },
 		audit: func(e *Entry, data map[string]any) { data["secret"] = e.SecretDrop.Name }},
 	{Kind: KindSecretShare, Level: Level2, Name: "secret-share",
 		body:  func(e *Entry) bool { return e.SecretShare != nil },
-		apply: func(n *State, e *Entry, _ *Outcome) error { return n.secretShare(e.SecretShare) },
+		apply: func(n *State, e *Entry, _ *Outcome) error { return n.secrets().secretShare(e.SecretShare) },
 		audit: func(e *Entry, data map[string]any) { data["secret"] = e.SecretShare.Name }},
 	{Kind: KindFail, Level: Level2, Name: "fail", Verb: acl.ConfigWrite,
 		needs: func(s *State, e *Entry) []acl.Need {
 			return []acl.Need{{Verb: acl.ConfigWrite, Object: acl.Within(s.Document, e.Fail.Resource)}}
 		},
-		body:  func(e *Entry) bool { return e.Fail != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.fail(e.Fail, "Simulated failure", e.Time, out) },
+		body: func(e *Entry) bool { return e.Fail != nil },
+		apply: func(n *State, e *Entry, out *Outcome) error {
+			return n.history().fail(e.Fail, "Simulated failure", e.Time, out)
+		},
 		audit: func(e *Entry, data map[string]any) { data["resource"], data["name"] = e.Fail.Resource, e.Fail.Node }},
 	{Kind: KindStale, Level: Level2, Name: "secrets-changed",
 		body:  func(e *Entry) bool { return e.Stale != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.stale(e.Stale, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.secrets().stale(e.Stale, out) },
 		audit: func(e *Entry, data map[string]any) {
 			data["name"] = e.Stale.Node
 			var names []string
@@ -229,12 +233,12 @@ var Kinds = []KindInfo{
 	{Kind: KindMemberRename, Level: Level2, Name: "member-rename", Verb: acl.MemberRemove, Overtakes: true,
 		needs: func(*State, *Entry) []acl.Need { return []acl.Need{{Verb: acl.MemberRemove}, {Verb: acl.ConfigWrite}} },
 		body:  func(e *Entry) bool { return e.MemberRename != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.memberRename(e.MemberRename, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.members().memberRename(e.MemberRename, out) },
 		audit: func(e *Entry, data map[string]any) { data["name"], data["to"] = e.MemberRename.Name, e.MemberRename.To }},
 	{Kind: KindConfirmStopped, Level: Level4, Name: "confirm-stopped", Verb: acl.FenceConfirm, Overtakes: true,
 		needs: func(_ *State, e *Entry) []acl.Need { return on(acl.FenceConfirm, "node:"+e.ConfirmStopped.Node) },
 		body:  func(e *Entry) bool { return e.ConfirmStopped != nil },
-		apply: func(n *State, e *Entry, out *Outcome) error { return n.confirmStopped(e.ConfirmStopped, out) },
+		apply: func(n *State, e *Entry, out *Outcome) error { return n.claims().confirmStopped(e.ConfirmStopped, out) },
 		audit: func(e *Entry, data map[string]any) {
 			data["resource"], data["name"] = e.ConfirmStopped.Resource, e.ConfirmStopped.Node
 		}},
@@ -257,7 +261,7 @@ var Kinds = []KindInfo{
 	{Kind: KindFencingCleanup, Level: Level4, Name: "fencing-cleanup", Verb: acl.HistoryForget,
 		body: func(e *Entry) bool { return e.FencingCleanup != nil },
 		apply: func(n *State, e *Entry, _ *Outcome) error {
-			n.cleanUpFencings(e.FencingCleanup.Node)
+			n.fencings().cleanUpFencings(e.FencingCleanup.Node)
 			return nil
 		},
 		audit: func(e *Entry, data map[string]any) { data["name"] = e.FencingCleanup.Node }},
@@ -279,7 +283,7 @@ var Kinds = []KindInfo{
 		}},
 	{Kind: KindConnections, Level: Level4, Name: "connections", Overtakes: true,
 		apply: func(n *State, e *Entry, out *Outcome) error {
-			n.connectionReports(e, out)
+			n.remotes().connectionReports(e, out)
 			return nil
 		},
 		audit: func(e *Entry, data map[string]any) { data["reports"] = len(e.Connections) }},

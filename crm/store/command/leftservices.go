@@ -92,7 +92,7 @@ func (d definitions) owner(resource string) string {
 }
 
 // hasStopped reports whether a node is offline without having been lost, so that no fencing will settle its claims.
-func (s *State) hasStopped(node string) bool {
+func (s claimPart) hasStopped(node string) bool {
 	if r := s.Remote(node); r != nil {
 		return !r.Node.Online && (r.Left || r.Relay == "" && !r.Absent)
 	}
@@ -102,7 +102,7 @@ func (s *State) hasStopped(node string) bool {
 
 // checkLeftServices refuses a change of the configuration that could start a service a second time which a stopped node has left running.
 // It runs after claimSuccessors, and accepts what that has covered.
-func (n *State) checkLeftServices(before *cib.Document, out *Outcome) error {
+func (n claimPart) checkLeftServices(before *cib.Document, out *Outcome) error {
 	if n.Feature < Level5 {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (n *State) checkLeftServices(before *cib.Document, out *Outcome) error {
 	if len(left) == 0 {
 		return nil
 	}
-	change := redefinition{state: n, was: definitionsOf(before), now: definitionsOf(n.Document), claimed: map[[2]string]bool{}, active: map[string]bool{},
+	change := redefinition{state: n.State, was: definitionsOf(before), now: definitionsOf(n.Document), claimed: map[[2]string]bool{}, active: map[string]bool{},
 		keepsRemoved: !cib.IsTrue(n.Property("stop-removed-resources"))}
 	for _, c := range n.Claims {
 		id := cib.WithoutInstance(c.Resource)

@@ -25,7 +25,7 @@ func TestNodes_LostWhileLeaving(t *testing.T) {
 		s := &State{Feature: Level2, Members: []Member{{Name: "n1", NodeID: 1, Online: true, Incarnation: 8}}, Pending: tt.pending,
 			Document: &cib.Document{Status: cib.Status{Nodes: []cib.NodeState{{ID: "1", Name: "n1", History: tt.history}}}}}
 		for _, change := range []NodeEvent{NodeLeaving, NodeLost} {
-			if err := s.nodes([]NodeFact{{Name: "n1", Change: change, Incarnation: 8}}, 5000, &Outcome{}); err != nil {
+			if err := s.members().nodes([]NodeFact{{Name: "n1", Change: change, Incarnation: 8}}, 5000, &Outcome{}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -46,7 +46,7 @@ func TestResults_Overtaken(t *testing.T) {
 		{Node: "n1", Incarnation: 8, CallID: 16, Local: &Pending{Node: "n1", Resource: "db", Task: "stop"}},
 		{ID: probe, Node: "n1", Incarnation: 8, CallID: 12},
 	} {
-		if err := s.results([]Result{r}, 5000, &Outcome{}); err != nil {
+		if err := s.orders().results([]Result{r}, 5000, &Outcome{}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -26,15 +26,15 @@ func (n *State) bootstrap(b *Bootstrap, out *Outcome) error {
 		if p := cib.FirstError(&d, n.shippedRoles()...); p != nil {
 			return fmt.Errorf("initial configuration: %s", p)
 		}
-		d.Config.Nodes = n.reserveNodeIDs(d.Config.Nodes)
+		d.Config.Nodes = n.members().reserveNodeIDs(d.Config.Nodes)
 		n.Document = &d
 	}
 	out.ConfigChanged = true
 	n.Revision = n.Index
-	return n.addMember(&b.First, out)
+	return n.members().addMember(&b.First, out)
 }
 
-func (n *State) memberAdd(a *MemberAdd, timeMS int64, out *Outcome) error {
+func (n memberPart) memberAdd(a *MemberAdd, timeMS int64, out *Outcome) error {
 	if a.Token != "" {
 		i := slices.IndexFunc(n.Tokens, func(t Token) bool { return t.ID == a.Token })
 		if i < 0 {
@@ -63,7 +63,7 @@ func (n *State) memberAdd(a *MemberAdd, timeMS int64, out *Outcome) error {
 		return fmt.Errorf("node %s runs feature level %d, the cluster is at %d: install a newer build on it", a.Name, a.Feature, n.Feature)
 	}
 	if a.Remote {
-		return n.addRemote(a, out)
+		return n.remotes().addRemote(a, out)
 	}
 	if n.Remote(a.Name) != nil {
 		return fmt.Errorf("the node name %s is taken by a remote node; remove that first, or choose another name", a.Name)
@@ -83,7 +83,7 @@ func (n *State) memberAdd(a *MemberAdd, timeMS int64, out *Outcome) error {
 }
 
 // makeRoom refuses one member more than is possible. Removed ones count only below Level2; the oldest of them are forgotten.
-func (n *State) makeRoom() error {
+func (n memberPart) makeRoom() error {
 	if n.Feature < Level2 {
 		if len(n.Members) >= maxSeen {
 			return fmt.Errorf("the cluster has seen %d members, which is the most it can remember", maxSeen)
@@ -106,7 +106,7 @@ func (n *State) makeRoom() error {
 	return nil
 }
 
-func (n *State) addMember(a *MemberAdd, out *Outcome) error {
+func (n memberPart) addMember(a *MemberAdd, out *Outcome) error {
 	if !cib.ValidName(a.Name) {
 		return fmt.Errorf("%q cannot be a node name: letters, digits, dot, dash and underscore, at most 128, and no dash first", a.Name)
 	}
@@ -157,9 +157,9 @@ func (n *State) addMember(a *MemberAdd, out *Outcome) error {
 	return nil
 }
 
-func (n *State) memberRemove(name string, out *Outcome) error {
-	if n.Remote(name) != nil || n.Feature >= Level4 && n.hasRemoteEntry(name) {
-		return n.removeRemote(name, out)
+func (n memberPart) memberRemove(name string, out *Outcome) error {
+	if n.Remote(name) != nil || n.Feature >= Level4 && n.remotes().hasRemoteEntry(name) {
+		return n.remotes().removeRemote(name, out)
 	}
 	m := n.Member(name)
 	if m == nil {
@@ -184,7 +184,7 @@ func (n *State) memberRemove(name string, out *Outcome) error {
 	if err := n.checkUnclaimed(name); err != nil {
 		return err
 	}
-	n.dropClaimsOf(name)
+	n.claims().dropClaimsOf(name)
 	m = n.editMember(name)
 	m.Removed, m.Online, m.Incarnation = true, false, 0
 	d := *n.Document
@@ -194,9 +194,9 @@ func (n *State) memberRemove(name string, out *Outcome) error {
 	d.Config.Nodes = slices.DeleteFunc(slices.Clone(d.Config.Nodes), func(x cib.Node) bool { return x.Name == name })
 	d.Status.Nodes = slices.DeleteFunc(slices.Clone(d.Status.Nodes), func(x cib.NodeState) bool { return x.Name == name })
 	n.Document = &d
-	n.dropPending(func(p *Pending) bool { return p.Node == name }, out)
-	n.unseal(name)
-	n.relayLost(name, false, out)
+	n.orders().dropPending(func(p *Pending) bool { return p.Node == name }, out)
+	n.secrets().unseal(name)
+	n.remotes().relayLost(name, false, out)
 	n.dropAttributes(name)
 	n.touch(cib.ObjectKey("node", name))
 	out.MembersChanged, out.ConfigChanged, out.DecisionNeeded = true, true, true
@@ -205,7 +205,7 @@ func (n *State) memberRemove(name string, out *Outcome) error {
 
 // checkUnclaimed refuses to remove or rename a node on which a resource may be active. A node that is online and cannot probe a
 // resource may be removed: it has started nothing, and would otherwise have to be given the secret first.
-func (n *State) checkUnclaimed(name string) error {
+func (n memberPart) checkUnclaimed(name string) error {
 	m, configured := n.Member(name), ConfiguredIn(&n.Document.Config)
 	resources := slices.DeleteFunc(n.ClaimedOn(name), func(id string) bool {
 		state := n.Claim(id, name).State
@@ -245,7 +245,7 @@ func (n *State) CheckRemoval(e *Entry) error {
 
 // hasActive reports whether the history says that something runs on the node; with doubtful also what failed there counts,
 // which may run or not.
-func (n *State) hasActive(name string, doubtful bool) bool {
+func (n memberPart) hasActive(name string, doubtful bool) bool {
 	for i := range n.Document.Status.Nodes {
 		st := &n.Document.Status.Nodes[i]
 		if st.Name != name {
@@ -276,7 +276,7 @@ func (n *State) hasActive(name string, doubtful bool) bool {
 	return false
 }
 
-func (n *State) memberUpdate(u *MemberUpdate, out *Outcome) error {
+func (n memberPart) memberUpdate(u *MemberUpdate, out *Outcome) error {
 	m := n.editMember(u.Name)
 	if m == nil {
 		return fmt.Errorf("no node is called %q", u.Name)
@@ -292,7 +292,7 @@ func (n *State) memberUpdate(u *MemberUpdate, out *Outcome) error {
 		m.Renewal = u.Renewal
 	}
 	if len(u.Last) > 0 {
-		n.lastRecords(u.Name, u.Last)
+		n.fencings().lastRecords(u.Name, u.Last)
 	}
 	if u.Feature > 0 {
 		if u.Feature < n.Feature {
@@ -303,7 +303,7 @@ func (n *State) memberUpdate(u *MemberUpdate, out *Outcome) error {
 	return nil
 }
 
-func (n *State) tokenAdd(t Token, timeMS int64) error {
+func (n memberPart) tokenAdd(t Token, timeMS int64) error {
 	if t.ID == "" || len(t.Hash) == 0 {
 		return fmt.Errorf("a join token needs an id and a hash")
 	}
@@ -327,7 +327,7 @@ func (n *State) tokenAdd(t Token, timeMS int64) error {
 	return nil
 }
 
-func (n *State) tokenDrop(id string) error {
+func (n memberPart) tokenDrop(id string) error {
 	i := slices.IndexFunc(n.Tokens, func(t Token) bool { return t.ID == id && t.Used == "" })
 	if i < 0 {
 		return fmt.Errorf("no open join token has the id %q", id)

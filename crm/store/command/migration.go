@@ -12,7 +12,7 @@ import (
 // source, migrate_from of the target. The arrival of an earlier one between the same nodes must not be taken for that of the present one, and
 // which entry is newer must not depend on the nodes' clocks. A migrate_to stays until both nodes have done something else since: the resource may be
 // on the target.
-func (s *State) migrations(ed *cib.Editor) {
+func (s historyPart) migrations(ed *cib.Editor) {
 	before := ed.Document().Status
 	nodes := before.Nodes
 	for i := range nodes {
@@ -54,7 +54,7 @@ func (s *State) migrations(ed *cib.Editor) {
 
 // settled reports whether the claims say that nothing is left to do for a live migration: the resource has left its source, where newest may have
 // brought it anew since, and the target has shown what became of it.
-func (s *State) settled(resource, source, target string, newest *cib.HistoryOp) bool {
+func (s historyPart) settled(resource, source, target string, newest *cib.HistoryOp) bool {
 	arrived := s.Claim(resource, target)
 	left := !s.Claim(resource, source).Holds() || newest.Operation == cib.OpStart || newest.Operation == cib.OpMigrateFrom
 	return s.Feature >= Level4 && left && (!arrived.Holds() || arrived.Source != source)
@@ -110,7 +110,7 @@ func byItself(op *cib.HistoryOp) bool {
 
 // sent is called before what a node did is forgotten: resources that it has sent away by live migrations may have arrived, though nothing but that
 // migration says so.
-func (n *State) sent(ed *cib.Editor, node int, resource string) {
+func (n historyPart) sent(ed *cib.Editor, node int, resource string) {
 	if n.Feature < Level2 {
 		return
 	}
@@ -130,7 +130,7 @@ func (n *State) sent(ed *cib.Editor, node int, resource string) {
 }
 
 // sentLate is the result of a live migration whose source has forgotten it, and is looked at anew: it says only that the resource may be on the target.
-func (n *State) sentLate(ed *cib.Editor, p *Pending) {
+func (n historyPart) sentLate(ed *cib.Editor, p *Pending) {
 	to := &cib.HistoryOp{TransitionKey: transitionKey(p)}
 	lookAgain(ed, p.Resource, p.Attributes["CRM_meta_migrate_target"], func(op cib.HistoryOp) bool { return acts(&op) && DecidedLater(&op, to) })
 }

@@ -39,7 +39,7 @@ func TestMigrations_Clocks(t *testing.T) {
 			{ID: "1", Name: "n1", History: []cib.ResourceHistory{{ID: "vm", Operations: []cib.HistoryOp{op("migrate_to", "5", 2, 1000, 0), op("stop", tt.stop, 3, 1001, 0)}}}},
 			{ID: "2", Name: "n2", History: []cib.ResourceHistory{{ID: "vm", Operations: []cib.HistoryOp{tt.target}}}},
 		}}})
-		(&State{}).migrations(ed)
+		(&State{}).history().migrations(ed)
 		nodes := ed.Document().Status.Nodes
 		left := nodes[0].History[0].Operations
 		if got := left[0].Operation != "migrate_to"; got != tt.over {
@@ -73,7 +73,7 @@ func TestSent(t *testing.T) {
 				{ID: "2", Name: "n2", History: []cib.ResourceHistory{{ID: "vm", Operations: []cib.HistoryOp{
 					{ID: "vm_last_0", Operation: "monitor", CallID: 4, RC: 7, TransitionKey: key(tt.probed)}}}}},
 			}}}
-			if err := s.nodes([]NodeFact{{Name: "n1", Change: event, Incarnation: incarnation}}, 1000, &Outcome{}); err != nil {
+			if err := s.members().nodes([]NodeFact{{Name: "n1", Change: event, Incarnation: incarnation}}, 1000, &Outcome{}); err != nil {
 				t.Fatal(err)
 			}
 			if got := len(s.Document.Status.Nodes[1].History) == 0; got != tt.again {
@@ -92,7 +92,7 @@ func TestSent_Late(t *testing.T) {
 		Document: &cib.Document{Status: cib.Status{Nodes: []cib.NodeState{{ID: "1", Name: "n1"},
 			{ID: "2", Name: "n2", History: []cib.ResourceHistory{{ID: "vm", Operations: []cib.HistoryOp{{ID: "vm_last_0", Operation: "monitor", CallID: 4, RC: 7, TransitionKey: "1:6:7:00000000-0000-0000-0000-000000000001"}}}}}}}}}
 	before := s.Document
-	if err := s.results([]Result{{ID: id, Node: "n1"}}, 1000, &Outcome{}); err != nil {
+	if err := s.orders().results([]Result{{ID: id, Node: "n1"}}, 1000, &Outcome{}); err != nil {
 		t.Fatal(err)
 	}
 	if st := s.Document.Status.Nodes; len(st[0].History) > 0 || len(st[1].History) > 0 {

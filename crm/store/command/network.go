@@ -37,11 +37,11 @@ func (s *State) CheckNetwork(e *Entry, voters []string) error {
 	next := *s
 	next.Document = doc
 	next.numberLinks()
-	return s.leadsTo(&next, voters)
+	return s.members().leadsTo(&next, voters)
 }
 
 // leadsTo checks the way from the addresses of s to those of next.
-func (s *State) leadsTo(next *State, voters []string) error {
+func (s memberPart) leadsTo(next *State, voters []string) error {
 	var away, moved []string // members that are not there, and those that keep none of their addresses
 	changed := false
 	for i := range s.Members {
@@ -52,7 +52,7 @@ func (s *State) leadsTo(next *State, voters []string) error {
 		if !m.Online {
 			away = append(away, m.Name)
 		}
-		before, after := s.places(m.Name), next.places(m.Name)
+		before, after := s.places(m.Name), next.members().places(m.Name)
 		changed = changed || !slices.Equal(before, after)
 		if len(before) > 0 && !slices.ContainsFunc(before, func(p place) bool { return slices.Contains(after, p) }) {
 			moved = append(moved, m.Name)
@@ -76,11 +76,11 @@ func (s *State) leadsTo(next *State, voters []string) error {
 		return refuseNetwork("%s would keep none of their addresses, and they are %d of %d voters: if the new ones do not work, no majority is left to take them back; "+
 			"change one node after the other, or give them a second link before the first one goes, or use --force", strings.Join(moved, ", "), len(moved), len(voters))
 	}
-	return next.together(voters)
+	return next.members().together(voters)
 }
 
 // together checks that a majority of the voters has links that join each one with each other one.
-func (s *State) together(voters []string) error {
+func (s memberPart) together(voters []string) error {
 	var sees []uint // by voter: whom it shares a link with, itself included
 	for _, a := range voters {
 		own, set := s.places(a), uint(0)
@@ -110,7 +110,7 @@ func (s *State) together(voters []string) error {
 }
 
 // places are the addresses at which a member can be reached.
-func (s *State) places(name string) (list []place) {
+func (s memberPart) places(name string) (list []place) {
 	at := slices.IndexFunc(s.Document.Config.Nodes, func(n cib.Node) bool { return n.Name == name })
 	if at < 0 {
 		return nil

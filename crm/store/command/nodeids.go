@@ -15,7 +15,7 @@ const MaxGivenNodeID = 60000
 
 // reserveNodeIDs keeps the numeric ids of the first configuration for their nodes. The other nodes are numbered as they
 // join, above all reserved ids, and have until then an id that no member gets.
-func (n *State) reserveNodeIDs(nodes []cib.Node) []cib.Node {
+func (n memberPart) reserveNodeIDs(nodes []cib.Node) []cib.Node {
 	nodes = slices.Clone(nodes)
 	taken := map[int]bool{}
 	for i := range nodes {
@@ -39,7 +39,7 @@ func (n *State) reserveNodeIDs(nodes []cib.Node) []cib.Node {
 }
 
 // takeNodeID returns the id of a new member. No id is given out twice.
-func (n *State) takeNodeID(name string) (uint16, error) {
+func (n memberPart) takeNodeID(name string) (uint16, error) {
 	if id, reserved := n.ReservedIDs[name]; reserved {
 		n.ReservedIDs = maps.Clone(n.ReservedIDs)
 		delete(n.ReservedIDs, name)

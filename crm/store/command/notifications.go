@@ -54,7 +54,7 @@ func (n *Notification) supersedes(o *Notification) bool {
 }
 
 // oweNotifications records the notifications that the actions of a dispatch call for, and drops those that it withdraws.
-func (n *State) oweNotifications(d *Dispatch) {
+func (n orderPart) oweNotifications(d *Dispatch) {
 	for i := range d.Withdrawn {
 		n.notified(&d.Withdrawn[i])
 	}
@@ -62,7 +62,7 @@ func (n *State) oweNotifications(d *Dispatch) {
 }
 
 // addNotifications records notifications, in place of those that they supersede.
-func (n *State) addNotifications(added []Notification) {
+func (n orderPart) addNotifications(added []Notification) {
 	if len(added) == 0 {
 		return
 	}
@@ -99,7 +99,7 @@ func (n *Notification) settledBy(q, p *Pending) bool {
 }
 
 // notified records that a notify operation is not owed any more.
-func (n *State) notified(p *Pending) {
+func (n orderPart) notified(p *Pending) {
 	if p.Task != cib.OpNotify {
 		return
 	}

@@ -35,10 +35,10 @@ func TestNotifications_OfAFencing(t *testing.T) {
 		{"withdrawn", "post-stop", "", FencingStages[:3]},
 	} {
 		var s State
-		s.addNotifications(all(1))
-		s.addNotifications(all(2)) // the fencing is tried again
+		s.orders().addNotifications(all(1))
+		s.orders().addNotifications(all(2)) // the fencing is tried again
 		p := notify(row.stage, row.nodes)
-		s.notified(&p)
+		s.orders().notified(&p)
 		var got []string
 		for i := range s.Notifications {
 			got = append(got, FencingStages[fencingStage(&s.Notifications[i].To[0])])

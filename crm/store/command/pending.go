@@ -37,7 +37,7 @@ type pendingIndex struct {
 }
 
 // pendingIndex is worth its making for a number of questions.
-func (n *State) pendingIndex(questions int) pendingIndex {
+func (n orderPart) pendingIndex(questions int) pendingIndex {
 	x := pendingIndex{list: n.Pending}
 	if questions > 2 {
 		x.at = make(map[pendingKey][]int32, len(x.list))
@@ -75,12 +75,12 @@ type endings struct {
 }
 
 // endings prepares the end of the actions of these results.
-func (n *State) endings(results []Result) endings {
+func (n orderPart) endings(results []Result) endings {
 	var e endings
 	if len(results) > 2 {
 		e.at = make(map[ActionID]int32, len(n.Pending))
 	}
-	e.look(n)
+	e.look(n.State)
 	return e
 }
 

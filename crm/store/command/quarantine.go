@@ -34,7 +34,7 @@ func (m *Member) Losses(now time.Time) (count int) {
 }
 
 // lostAgain remembers that a process of the member that was there has ended without leaving.
-func (n *State) lostAgain(m *Member, timeMS int64) {
+func (n memberPart) lostAgain(m *Member, timeMS int64) {
 	if n.Feature >= Level2 {
 		m.Lost = append(slices.Clone(m.Lost[max(0, len(m.Lost)-maxLosses+1):]), timeMS/1000)
 	}
@@ -56,7 +56,7 @@ func (s *State) Quarantined(node string) (until time.Time, is bool) {
 }
 
 // quarantine keeps a member that has just joined out for a while if it flaps.
-func (n *State) quarantine(ed *cib.Editor, i int, m *Member, timeMS int64) {
+func (n memberPart) quarantine(ed *cib.Editor, i int, m *Member, timeMS int64) {
 	length, err := cib.ParseInterval(n.Property("node-quarantine"))
 	now := time.UnixMilli(timeMS)
 	if n.Feature < Level2 || err != nil || length <= 0 || m.Losses(now) < flapLosses || !n.others(m.Name) {
@@ -72,7 +72,7 @@ func (n *State) quarantine(ed *cib.Editor, i int, m *Member, timeMS int64) {
 }
 
 // others reports whether another member is there and may run services.
-func (s *State) others(name string) bool {
+func (s memberPart) others(name string) bool {
 	return slices.ContainsFunc(s.Members, func(m Member) bool {
 		if m.Removed || !m.Online || m.Name == name {
 			return false
@@ -109,7 +109,7 @@ func (s *State) Release(now time.Time) (list []Attribute) {
 		}
 		until, is := s.Quarantined(st.Name)
 		// A clock that was set back must not keep it out for longer than it was to be.
-		if left := until.Sub(now); is && left > 0 && left <= time.Duration(length)*time.Millisecond && s.others(st.Name) {
+		if left := until.Sub(now); is && left > 0 && left <= time.Duration(length)*time.Millisecond && s.members().others(st.Name) {
 			continue
 		}
 		list = append(list, Attribute{Node: st.Name, Name: quarantineAttribute, Delete: true})

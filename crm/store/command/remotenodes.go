@@ -48,13 +48,13 @@ func (r *RemoteNode) HeldBy(member string, connection uint64) bool {
 	return r != nil && r.Relay == member && r.Connection == connection
 }
 
-func (s *State) findRemote(name string) (int, bool) {
+func (s remotePart) findRemote(name string) (int, bool) {
 	return slices.BinarySearchFunc(s.Remotes, name, func(r *RemoteNode, name string) int { return strings.Compare(r.Node.Name, name) })
 }
 
 // Remote returns the remote node of that name, or nil.
 func (s *State) Remote(name string) *RemoteNode {
-	if at, found := s.findRemote(name); found {
+	if at, found := s.remotes().findRemote(name); found {
 		return s.Remotes[at]
 	}
 	return nil
@@ -69,7 +69,7 @@ func (s *State) Node(name string) *Member {
 }
 
 // ownRemotes copies the list of remote nodes before the first change by an entry.
-func (n *State) ownRemotes(out *Outcome) {
+func (n remotePart) ownRemotes(out *Outcome) {
 	if !out.remotesCopied {
 		n.Remotes = slices.Clone(n.Remotes)
 		out.remotesCopied = true
@@ -77,7 +77,7 @@ func (n *State) ownRemotes(out *Outcome) {
 }
 
 // editRemote returns a copy of a remote node that is part of the new state and may be changed. It adds one that is not there.
-func (n *State) editRemote(name string, out *Outcome) *RemoteNode {
+func (n remotePart) editRemote(name string, out *Outcome) *RemoteNode {
 	n.ownRemotes(out)
 	at, found := n.findRemote(name)
 	if !found {
@@ -90,7 +90,7 @@ func (n *State) editRemote(name string, out *Outcome) *RemoteNode {
 }
 
 // dropRemote forgets a remote node with its status.
-func (n *State) dropRemote(name string, out *Outcome) {
+func (n remotePart) dropRemote(name string, out *Outcome) {
 	at, found := n.findRemote(name)
 	if !found {
 		return
@@ -103,11 +103,11 @@ func (n *State) dropRemote(name string, out *Outcome) {
 	d.Status.Nodes = slices.DeleteFunc(slices.Clone(d.Status.Nodes), func(st cib.NodeState) bool { return st.Name == name })
 	n.Document = &d
 	n.dropAttributes(name)
-	n.dropClaimsOf(name)
+	n.claims().dropClaimsOf(name)
 }
 
 // checkVacant refuses to give the name of a remote node to another machine, or to forget it, while something may run there.
-func (n *State) checkVacant(name string) error {
+func (n remotePart) checkVacant(name string) error {
 	switch r := n.Remote(name); {
 	case r.Vacant():
 		return nil
@@ -118,7 +118,7 @@ func (n *State) checkVacant(name string) error {
 }
 
 // addRemote takes the key of a machine that joins as a remote node or guest. It may replace the key of an earlier one.
-func (n *State) addRemote(a *MemberAdd, out *Outcome) error {
+func (n remotePart) addRemote(a *MemberAdd, out *Outcome) error {
 	switch {
 	case !cib.ValidName(a.Name):
 		return fmt.Errorf("%q cannot be a node name: letters, digits, dot, dash and underscore, at most 128, and no dash first", a.Name)
@@ -135,15 +135,15 @@ func (n *State) addRemote(a *MemberAdd, out *Outcome) error {
 	r := n.editRemote(a.Name, out)
 	r.Node.Key, r.Node.Feature, r.Absent = a.Key, a.Feature, false
 	out.DecisionNeeded = true
-	return n.forget(&Forget{Resource: a.Name, OnlyFailed: true}, out) // its connection has failed for want of the key
+	return n.history().forget(&Forget{Resource: a.Name, OnlyFailed: true}, out) // its connection has failed for want of the key
 }
 
 // removeRemote forgets the key of a remote node, so that no member connects to it any more.
-func (n *State) removeRemote(name string, out *Outcome) error {
+func (n remotePart) removeRemote(name string, out *Outcome) error {
 	if err := n.checkVacant(name); err != nil {
 		return err
 	}
-	n.dropPending(func(p *Pending) bool { return p.Node == name }, out)
+	n.orders().dropPending(func(p *Pending) bool { return p.Node == name }, out)
 	n.dropRemote(name, out)
 	if n.hasRemoteEntry(name) {
 		d := *n.Document
@@ -157,13 +157,13 @@ func (n *State) removeRemote(name string, out *Outcome) error {
 }
 
 // hasRemoteEntry reports whether the list of nodes has an entry for the permanent attributes of a remote node.
-func (s *State) hasRemoteEntry(name string) bool {
+func (s remotePart) hasRemoteEntry(name string) bool {
 	c := s.Document.Config.Node(name)
 	return c != nil && c.Type == "remote" && s.Member(name) == nil
 }
 
 // takesResult reports whether a result comes from the admitted process of its node, and for a remote node also for the first time.
-func (n *State) takesResult(r *Result, out *Outcome) bool {
+func (n remotePart) takesResult(r *Result, out *Outcome) bool {
 	m := n.Node(r.Node)
 	if m == nil || m.Incarnation != r.Incarnation {
 		return false
@@ -178,7 +178,7 @@ func (n *State) takesResult(r *Result, out *Outcome) bool {
 }
 
 // relayLost has the remote nodes of a member count as not connected. With resumes the member still is their relay, and reconnects.
-func (n *State) relayLost(member string, resumes bool, out *Outcome) {
+func (n remotePart) relayLost(member string, resumes bool, out *Outcome) {
 	for i := range n.Remotes {
 		old := n.Remotes[i]
 		if old.Relay == member {
@@ -194,7 +194,7 @@ func (n *State) relayLost(member string, resumes bool, out *Outcome) {
 }
 
 // retryConnection has all members try before a remote node is fenced for the loss of its relay. One that is stopping says so again.
-func (n *State) retryConnection(name string, out *Outcome) {
+func (n remotePart) retryConnection(name string, out *Outcome) {
 	r := n.Remote(name)
 	if r == nil {
 		return
@@ -208,7 +208,7 @@ func (n *State) retryConnection(name string, out *Outcome) {
 }
 
 // reachedAgain lets members hold the connection to a remote node that have failed to reach it before.
-func (n *State) reachedAgain(name string, members []string, out *Outcome) {
+func (n remotePart) reachedAgain(name string, members []string, out *Outcome) {
 	if n.Remote(name) == nil || len(members) == 0 {
 		return
 	}
@@ -226,8 +226,8 @@ func (n *State) reachedAgain(name string, members []string, out *Outcome) {
 	n.Document = ed.Document()
 }
 
-// remoteDown is the part of State.down for a remote node that is certainly off.
-func (n *State) remoteDown(name string, out *Outcome) {
+// remoteDown is the part of fencingPart.down for a remote node that is certainly off.
+func (n remotePart) remoteDown(name string, out *Outcome) {
 	r := n.editRemote(name, out)
 	if r.Node.Incarnation != 0 {
 		r.Node.Fenced = r.Node.Incarnation
@@ -236,7 +236,7 @@ func (n *State) remoteDown(name string, out *Outcome) {
 }
 
 // settleRemotes draws the conclusions for remote nodes from what an entry has done to their connections and launchers.
-func (n *State) settleRemotes(before *State, timeMS int64, out *Outcome) {
+func (n remotePart) settleRemotes(before *State, timeMS int64, out *Outcome) {
 	if len(n.Remotes) == 0 {
 		return
 	}
@@ -254,10 +254,10 @@ func (n *State) settleRemotes(before *State, timeMS int64, out *Outcome) {
 	}
 	for again := true; again; { // a guest may run on another one
 		again = false
-		claimed := n.claimedNodes()
+		claimed := n.claims().claimedNodes()
 		for i := range n.Remotes {
 			if r := n.Remotes[i]; n.isOff(r) && (!r.Vacant() || claimed(r.Node.Name)) {
-				n.down(r.Node.Name, timeMS, out)
+				n.fencings().down(r.Node.Name, timeMS, out)
 				again = true
 			}
 		}
@@ -265,17 +265,17 @@ func (n *State) settleRemotes(before *State, timeMS int64, out *Outcome) {
 }
 
 // isOff reports whether r, which may be nil, is a guest or container whose launcher runs nowhere.
-func (s *State) isOff(r *RemoteNode) bool {
+func (s remotePart) isOff(r *RemoteNode) bool {
 	return r != nil && r.Launcher != "" && s.runsNowhere(r.Launcher)
 }
 
 // runsNowhere reports whether there is evidence that a resource is stopped on every node. That is how a guest is known to be off.
-func (s *State) runsNowhere(resource string) bool {
-	return !slices.ContainsFunc(s.claimsOf(resource), func(c *Claim) bool { return c.State != ClaimConfirmed })
+func (s remotePart) runsNowhere(resource string) bool {
+	return !slices.ContainsFunc(s.claims().claimsOf(resource), func(c *Claim) bool { return c.State != ClaimConfirmed })
 }
 
 // dropUnusedContainers forgets the containers of bundles that are stopped and not configured any more.
-func (n *State) dropUnusedContainers(out *Outcome) {
+func (n remotePart) dropUnusedContainers(out *Outcome) {
 	var configured map[string]connection
 	for _, r := range slices.Clone(n.Remotes) {
 		if len(r.Node.Key) > 0 || !r.Vacant() {
@@ -290,20 +290,20 @@ func (n *State) dropUnusedContainers(out *Outcome) {
 	}
 }
 
-// remoteLapsed is State.lapsed for a remote node, without the administrator's consent.
-func (s *State) remoteLapsed(r *RemoteNode, unfenced bool) bool {
+// remoteLapsed is claimPart.lapsed for a remote node, without the administrator's consent.
+func (s remotePart) remoteLapsed(r *RemoteNode, unfenced bool) bool {
 	if r.Launcher == "" {
 		return r.Absent && !r.Left
 	}
 	// A guest is lost with its host.
-	return !slices.ContainsFunc(s.claimsOf(r.Launcher), func(c *Claim) bool {
+	return !slices.ContainsFunc(s.claims().claimsOf(r.Launcher), func(c *Claim) bool {
 		host := s.Remote(c.Node)
-		return c.Holds() && (host != nil && host.Launcher != "" || !s.lapsed(c.Node, unfenced))
+		return c.Holds() && (host != nil && host.Launcher != "" || !s.claims().lapsed(c.Node, unfenced))
 	})
 }
 
 // remotesWithoutKeys is for who may see only what runs where.
-func (s *State) remotesWithoutKeys() []*RemoteNode {
+func (s remotePart) remotesWithoutKeys() []*RemoteNode {
 	list := slices.Clone(s.Remotes)
 	for i, r := range list {
 		shown := *r

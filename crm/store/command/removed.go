@@ -22,7 +22,7 @@ type Removed struct {
 const keepRemovedFor = 24 * time.Hour
 
 // keepRemoved takes the configuration before a change, and the primitives that differ before and after it.
-func (n *State) keepRemoved(before *cib.Configuration, was, now map[string]*cib.Resource, timeMS int64) {
+func (n definitionPart) keepRemoved(before *cib.Configuration, was, now map[string]*cib.Resource, timeMS int64) {
 	gone := map[string]bool{}
 	for id, r := range was {
 		if now[id] == nil && r.Kind == cib.Primitive {
@@ -56,7 +56,7 @@ func withIDs(attrs []cib.Attr, name string, ids []string) []cib.Attr {
 }
 
 // stillRemoved is State.Removed without what is configured again, and without what has ended long ago.
-func (n *State) stillRemoved(configured map[string]*cib.Resource, timeMS int64) []Removed {
+func (n definitionPart) stillRemoved(configured map[string]*cib.Resource, timeMS int64) []Removed {
 	var known map[string]bool
 	over := func(r Removed) bool {
 		if configured[r.Resource] != nil {
@@ -179,7 +179,7 @@ func startOrder(k *cib.Constraint) (pairs []orderedPair) {
 }
 
 // describeRemoved adds to the histories of removed resources how they are to be stopped.
-func (s *State) describeRemoved(ed *cib.Editor) {
+func (s definitionPart) describeRemoved(ed *cib.Editor) {
 	if len(s.Removed) == 0 {
 		return
 	}

@@ -20,7 +20,7 @@ type MemberRename struct {
 
 // memberRename renames a member that is known to be down. Such a one has no history, no attributes of its boot and no operation under way,
 // all of which go by its name, and agents have started nothing under that name.
-func (n *State) memberRename(r *MemberRename, out *Outcome) error {
+func (n memberPart) memberRename(r *MemberRename, out *Outcome) error {
 	m := n.Member(r.Name)
 	switch {
 	case m == nil:
@@ -45,7 +45,7 @@ func (n *State) memberRename(r *MemberRename, out *Outcome) error {
 	if err := n.checkUnclaimed(r.Name); err != nil {
 		return err
 	}
-	n.dropClaimsOf(r.Name)
+	n.claims().dropClaimsOf(r.Name)
 	changes := cib.Diff(n.Document, doc)
 	if doc, err = cib.Apply(n.Document, changes); err != nil {
 		return err
@@ -69,8 +69,8 @@ func (n *State) memberRename(r *MemberRename, out *Outcome) error {
 }
 
 // handOver files the secrets that are sealed to a node, and what is known of its audit log, under another name.
-func (n *State) handOver(from, to string) {
-	n.unseal(to) // which leaves copies of all lists
+func (n memberPart) handOver(from, to string) {
+	n.secrets().unseal(to) // which leaves copies of all lists
 	for i := range n.Secrets {
 		for j := range n.Secrets[i].Sealed {
 			if s := &n.Secrets[i].Sealed[j]; s.Node == from {

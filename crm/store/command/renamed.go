@@ -10,7 +10,7 @@ import (
 // claim passes to the new name, which a probe then confirms, and the old name is given up instead of being stopped.
 //
 // was and now are the primitives that differ before and after a change of the configuration.
-func (n *State) handOverRenamed(before *cib.Configuration, was, now map[string]*cib.Resource, out *Outcome) {
+func (n claimPart) handOverRenamed(before *cib.Configuration, was, now map[string]*cib.Resource, out *Outcome) {
 	var unmanaged func(id string) bool
 	var added, gone map[string][]string
 	for _, old := range slices.Clone(n.Claims) { // setClaim adds to the list
@@ -42,7 +42,7 @@ func (n *State) handOverRenamed(before *cib.Configuration, was, now map[string]*
 }
 
 // changing reports whether an operation is under way that may change what a claim says.
-func (s *State) changing(c *Claim) bool {
+func (s claimPart) changing(c *Claim) bool {
 	return slices.ContainsFunc(s.Pending, func(p Pending) bool { return p.Resource == c.Resource && p.Task != cib.OpCancel })
 }
 

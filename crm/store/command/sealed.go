@@ -81,7 +81,7 @@ func changedUsers(c *Config, after *cib.Document, secret string) (out []string) 
 }
 
 // ownSecrets are the secrets that come with a change and that nothing else refers to.
-func (s *State) ownSecrets(c *Config, after *cib.Document) map[string]bool {
+func (s secretPart) ownSecrets(c *Config, after *cib.Document) map[string]bool {
 	if len(c.Secrets) == 0 {
 		return nil
 	}
@@ -95,7 +95,7 @@ func (s *State) ownSecrets(c *Config, after *cib.Document) map[string]bool {
 
 // authorizeSecrets asks whether who makes a change may set the secrets that come with it: those of others need the right to write
 // secrets. A reference that is new is judged with the change itself; one that stays needs the right to write its resource.
-func (s *State) authorizeSecrets(p *acl.Policy, id acl.Identity, c *Config, after *cib.Document) error {
+func (s secretPart) authorizeSecrets(p *acl.Policy, id acl.Identity, c *Config, after *cib.Document) error {
 	secrets := s.ownSecrets(c, after)
 	for _, name := range slices.Sorted(maps.Keys(secrets)) {
 		if !secrets[name] || !p.Literal && s.concernsOthers(c, after, name) {
@@ -123,7 +123,7 @@ func (s *State) authorizeSecrets(p *acl.Policy, id acl.Identity, c *Config, afte
 
 // concernsOthers reports whether a secret that comes with a change replaces one that is not of the changed resources alone:
 // others get it by a reference or a template, or it was stored for a use that is still to come.
-func (s *State) concernsOthers(c *Config, after *cib.Document, secret string) bool {
+func (s secretPart) concernsOthers(c *Config, after *cib.Document, secret string) bool {
 	if !slices.ContainsFunc(s.Secrets, func(x Secret) bool { return x.Name == secret }) {
 		return false
 	}
@@ -146,7 +146,7 @@ const outdated = "a secret has changed"
 
 // secretChanged has everything that runs with a secret reloaded or restarted once: what the history remembers of its parameters does
 // not hold any more.
-func (n *State) secretChanged(secret string, out *Outcome) {
+func (n secretPart) secretChanged(secret string, out *Outcome) {
 	users := map[string][]string{} // names of the parameters, by resource
 	patterns := map[string]*cib.Resource{}
 	cib.EachResource(&n.Document.Config, func(r, _ *cib.Resource) {
@@ -213,7 +213,7 @@ type StaleResource struct {
 }
 
 // stale has resources reloaded or restarted once on a node. An operation under way is not touched: should it have the old secret, the node finds out.
-func (n *State) stale(in *Stale, out *Outcome) error {
+func (n secretPart) stale(in *Stale, out *Outcome) error {
 	at := slices.IndexFunc(n.Document.Status.Nodes, func(st cib.NodeState) bool { return st.Name == in.Node })
 	if at < 0 {
 		return fmt.Errorf("nothing runs on %q", in.Node)

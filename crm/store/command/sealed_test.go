@@ -159,7 +159,7 @@ func TestAuthorizeSecrets(t *testing.T) {
 			verb, on, _ := strings.Cut(right, " ")
 			rules := cib.Configuration{Roles: []cib.ACLRole{{ID: "r", Rights: []cib.ACLRight{{Verb: verb, On: on}}}}, Targets: []cib.ACLTarget{{ID: "joe", Roles: []string{"r"}}}}
 			p := &acl.Policy{Document: &cib.Document{Config: rules}, Literal: row.literal}
-			return s.authorizeSecrets(p, acl.Identity{UID: 1000, User: "joe"}, &Config{Changes: row.changed, Secrets: s.Secrets}, after)
+			return s.secrets().authorizeSecrets(p, acl.Identity{UID: 1000, User: "joe"}, &Config{Changes: row.changed, Secrets: s.Secrets}, after)
 		}
 		if err := with(row.right); err != nil {
 			t.Errorf("%s: with %q: %v", row.name, row.right, err)

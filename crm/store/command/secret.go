@@ -66,7 +66,7 @@ func (s *Secret) For(node string) []byte {
 	return nil
 }
 
-func (n *State) secretSet(in Secret, actor string, timeMS int64, out *Outcome) error {
+func (n secretPart) secretSet(in Secret, actor string, timeMS int64, out *Outcome) error {
 	if !cib.ValidName(in.Name) {
 		return fmt.Errorf("%q cannot be the name of a secret: letters, digits, dot, dash and underscore, at most 128", in.Name)
 	}
@@ -113,7 +113,7 @@ func (n *State) secretSet(in Secret, actor string, timeMS int64, out *Outcome) e
 
 // secretsForAll marks, when Level2 is reached, the secrets of before that are for every member: those that were sealed for all that were
 // members when they were set. It is enough that the others are known to have joined later.
-func (n *State) secretsForAll() {
+func (n secretPart) secretsForAll() {
 	list := slices.Clone(n.Secrets)
 	for i := range list {
 		sec := &list[i]
@@ -126,7 +126,7 @@ func (n *State) secretsForAll() {
 	n.Secrets = list
 }
 
-func (n *State) secretShare(in *SecretShare) error {
+func (n secretPart) secretShare(in *SecretShare) error {
 	i := slices.IndexFunc(n.Secrets, func(x Secret) bool { return x.Name == in.Name })
 	if i < 0 || n.Secrets[i].Time != in.Time || !n.Secrets[i].All {
 		return fmt.Errorf("secret %s was set again, or removed, since it was read", in.Name)
@@ -146,7 +146,7 @@ func (n *State) secretShare(in *SecretShare) error {
 	return nil
 }
 
-func (n *State) secretDrop(name string) error {
+func (n secretPart) secretDrop(name string) error {
 	i := slices.IndexFunc(n.Secrets, func(x Secret) bool { return x.Name == name })
 	if i < 0 {
 		return fmt.Errorf("no secret is called %q", name)
@@ -159,7 +159,7 @@ func (n *State) secretDrop(name string) error {
 }
 
 // unseal removes what was sealed for a node that is no member any more.
-func (n *State) unseal(node string) {
+func (n secretPart) unseal(node string) {
 	list := slices.Clone(n.Secrets)
 	for i := range list {
 		list[i].Sealed = slices.DeleteFunc(slices.Clone(list[i].Sealed), func(s Sealed) bool { return s.Node == node })

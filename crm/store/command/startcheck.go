@@ -33,12 +33,12 @@ func (k *StartCheck) Admit(p *Pending) error {
 	promote := p.Task == cib.OpPromote
 	source := p.Attributes["CRM_meta_migrate_source"] // source and target of a live migration count once
 	var others []*Claim
-	for _, c := range slices.Concat(k.state.claimsOf(p.Resource), k.admitted[p.Resource]) {
+	for _, c := range slices.Concat(k.state.claims().claimsOf(p.Resource), k.admitted[p.Resource]) {
 		switch {
 		case !c.Holds(), c.Node == target, c.Node == source:
 		case promote && !c.Promoted:
-		case k.state.lapsed(c.Node, p.Unfenced):
-		case c.State == ClaimUnprobed && !promote && k.state.ranOn(p.Resource, target): // a restart in place
+		case k.state.claims().lapsed(c.Node, p.Unfenced):
+		case c.State == ClaimUnprobed && !promote && k.state.claims().ranOn(p.Resource, target): // a restart in place
 		case !slices.ContainsFunc(others, func(o *Claim) bool { return o.Node == c.Node }):
 			others = append(others, c)
 		}
@@ -66,17 +66,17 @@ func instanceLimit(p *Pending) int {
 
 // lapsed reports whether the claims of a node do not count. That is so for a node that was lost, where the administrator has accepted
 // the risk: fencing is off, or the resource does not require it. A node that stopped in order and left services running is not lost.
-func (s *State) lapsed(node string, unfenced bool) bool {
+func (s claimPart) lapsed(node string, unfenced bool) bool {
 	m := s.Member(node)
 	lost := m != nil && !m.Online && m.Incarnation != 0
 	if r := s.Remote(node); r != nil {
-		lost = s.remoteLapsed(r, unfenced)
+		lost = s.remotes().remoteLapsed(r, unfenced)
 	}
 	return lost && (unfenced || !cib.IsTrue(s.Property("fencing-enabled")))
 }
 
 // ranOn reports whether the cluster has started or stopped a resource on a node since that node joined.
-func (s *State) ranOn(resource, node string) bool {
+func (s claimPart) ranOn(resource, node string) bool {
 	return LastChange(s.Document.Status.Node(node).Resource(resource)) != nil
 }
 

@@ -13,7 +13,7 @@ import (
 // a probe that could not be made there.
 //
 // was and now are the primitives that differ before and after a change of the configuration.
-func (n *State) claimSuccessors(was, now map[string]*cib.Resource, out *Outcome) {
+func (n claimPart) claimSuccessors(was, now map[string]*cib.Resource, out *Outcome) {
 	configured := ConfiguredIn(&n.Document.Config)
 	// Where removed resources are left running on purpose, those of earlier changes are not the cluster's any more.
 	givenUp := !cib.IsTrue(n.Property("stop-removed-resources"))
@@ -42,7 +42,7 @@ func (n *State) claimSuccessors(was, now map[string]*cib.Resource, out *Outcome)
 }
 
 // usesAgentOf reports whether r is a primitive with the agent of a claim.
-func (s *State) usesAgentOf(r *cib.Resource, c *Claim) bool {
+func (s claimPart) usesAgentOf(r *cib.Resource, c *Claim) bool {
 	if r.Kind != cib.Primitive {
 		return false
 	}

@@ -150,7 +150,7 @@ func (n *State) probeAgain(out *Outcome) error {
 	before := n.Document
 	for i := range n.Members {
 		if m := &n.Members[i]; m.Online {
-			if err := n.forget(&Forget{Node: m.Name}, out); err != nil {
+			if err := n.history().forget(&Forget{Node: m.Name}, out); err != nil {
 				return err
 			}
 		}

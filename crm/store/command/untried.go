@@ -20,13 +20,13 @@ type Untried struct {
 }
 
 // untried is the place of the resource of an operation in State.Untried, if the operation was dispatched for that definition.
-func (n *State) untried(p *Pending) (at int, is bool) {
+func (n definitionPart) untried(p *Pending) (at int, is bool) {
 	at, is = slices.BinarySearchFunc(n.Untried, cib.WithoutInstance(p.Resource), func(u Untried, id string) int { return strings.Compare(u.Resource, id) })
 	return at, is && p.Index > n.Untried[at].Since
 }
 
 // markUntried takes the primitives and templates before and after a change.
-func (n *State) markUntried(was, now map[string]*cib.Resource) {
+func (n definitionPart) markUntried(was, now map[string]*cib.Resource) {
 	changed, templates := map[string]bool{}, map[string]bool{}
 	for id, r := range now {
 		switch old := was[id]; {
@@ -57,7 +57,7 @@ func (n *State) markUntried(was, now map[string]*cib.Resource) {
 }
 
 // tried drops the definitions that these operations have started, or found to run well.
-func (n *State) tried(finished []Finished) {
+func (n definitionPart) tried(finished []Finished) {
 	if len(n.Untried) == 0 {
 		return
 	}
@@ -82,7 +82,7 @@ func (n *State) tried(finished []Finished) {
 
 // limitFencing takes the failure op of the operation p before it enters the history h. The first failure of an untried definition that calls
 // for a fencing is noted, and later ones are marked.
-func (n *State) limitFencing(p *Pending, op *cib.HistoryOp, h *cib.ResourceHistory) {
+func (n definitionPart) limitFencing(p *Pending, op *cib.HistoryOp, h *cib.ResourceHistory) {
 	at, is := n.untried(p)
 	switch {
 	case n.Feature >= Level4 && p.Task == cib.OpStop && strings.HasPrefix(lastOperation(h).ExitReason, cib.NeverWorked):

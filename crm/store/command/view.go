@@ -15,7 +15,7 @@ import (
 // pending history entries, and with leader as the deciding node ("" = none). The state is not changed.
 func PolicyDocument(s *State, leader string) *cib.Document {
 	ed := cib.NewEditor(s.Document)
-	s.showClaims(ed)
+	s.claims().showClaims(ed)
 	for i := range s.Pending {
 		p := &s.Pending[i]
 		if p.Resource == "" || p.Task == "cancel" || p.Task == "notify" {
@@ -40,10 +40,10 @@ func PolicyDocument(s *State, leader string) *cib.Document {
 			MigrateSource: p.Attributes["CRM_meta_migrate_source"], MigrateTarget: p.Attributes["CRM_meta_migrate_target"],
 		})
 	}
-	s.migrations(ed)
+	s.history().migrations(ed)
 	s.awaited(ed)
-	s.describeRemoved(ed)
-	left := s.showRemotes(ed)
+	s.definitions().describeRemoved(ed)
+	left := s.remotes().showRemotes(ed)
 	d := *ed.Document()
 	d.Config.Nodes = append(slices.Clip(d.Config.Nodes), left...)
 	armed := func(m Member) bool { _, armed := Watchdog(s, m.Name); return armed }
@@ -198,7 +198,7 @@ func (s *State) Excerpt(resource, node string) *State {
 func (s *State) Status() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: slices.Clone(s.Members),
 		Revision: s.Revision, Transition: s.Transition, StatusRevision: s.StatusRevision, Links: s.Links, Document: StatusDocument(s.Document),
-		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover, Remotes: s.remotesWithoutKeys()}
+		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover, Remotes: s.remotes().remotesWithoutKeys()}
 	if t := s.TieBreaker; t != nil {
 		out.TieBreaker = &tiebreak.Settings{Kind: t.Kind, Address: t.Address, Disks: t.Disks}
 	}

@@ -80,9 +80,9 @@ func GuardOf(s *State, node string) Guard {
 }
 
 // firstReports are those of the processes that join by these facts. They stay, while all other attributes of an earlier boot are forgotten.
-func (s *State) firstReports(facts []NodeFact) (list []Attribute) {
+func (s memberPart) firstReports(facts []NodeFact) (list []Attribute) {
 	for _, f := range facts {
-		if g := GuardOf(s, f.Name); s.Feature >= Level2 && f.Change == NodeJoined && g.Within > 0 && g.Process == f.Incarnation {
+		if g := GuardOf(s.State, f.Name); s.Feature >= Level2 && f.Change == NodeJoined && g.Within > 0 && g.Process == f.Incarnation {
 			list = append(list, Attribute{Node: f.Name, Name: WatchdogAttribute, Value: g.String()})
 		}
 	}
