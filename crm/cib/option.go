@@ -236,7 +236,7 @@ const (
 	AbsentAttribute    = "#absent"    // no member has reached it since it was lost or stopped
 	ResumableAttribute = "#resumable" // neither: its resources go on while it is not connected
 
-	LeftAttribute         = "#left"          // beside those: its daemon has stopped in order, and may have left resources running
+	LeftAttribute         = "#left"          // beside those: it was stopped or disconnected in order, and may have left resources running
 	DeletedGuestAttribute = "#deleted-guest" // beside those: it is a guest or container that no resource provides any more
 )
 

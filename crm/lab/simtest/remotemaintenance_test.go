@@ -42,7 +42,7 @@ func (w *world) stopInOrder(m *machine) {
 // then, the service runs on, and is taken over when the node is back.
 func TestRemote_StoppedInMaintenance(t *testing.T) {
 	for _, c := range []struct{ node, leftAlone, then string }{
-		{"r1", "node", "stop"}, {"r1", "node", "wait"}, {"r1", "node", "no fencing"}, {"r1", "service", "delete"},
+		{"r1", "node", "stop"}, {"r1", "disconnected node", "start"}, {"r1", "node", "no fencing"}, {"r1", "service", "delete"},
 		{"r1", "node and cluster", "stop"}, {"r1", "service", "refresh"}, {"g1", "node", "wait"},
 	} {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
@@ -56,6 +56,10 @@ func TestRemote_StoppedInMaintenance(t *testing.T) {
 				}
 				leaveAlone(true)
 				w.operator.maintainCluster(c.leftAlone == "node and cluster")
+				if c.leftAlone == "disconnected node" {
+					w.run(w.now + 2*time.Second)
+					w.setRole(c.node, "Stopped")
+				}
 				w.stopInOrder(m)
 				w.operator.maintainCluster(false)
 				undo := func() {}
@@ -63,6 +67,8 @@ func TestRemote_StoppedInMaintenance(t *testing.T) {
 				case "stop":
 					w.setRole(c.node, "Stopped")
 					undo = func() { w.setRole(c.node, "Started") }
+				case "start":
+					w.setRole(c.node, "Started")
 				case "delete":
 					undo = w.without(c.node, "")
 				case "refresh":
@@ -80,7 +86,7 @@ func TestRemote_StoppedInMaintenance(t *testing.T) {
 				w.run(w.now + 5*time.Second)
 				m.noProcess = false
 				m.start()
-				w.reach(30*time.Second, "it is back", func() bool { return m.online(w.newestState()) })
+				w.reach(6*time.Second, "it is back", func() bool { return m.online(w.newestState()) })
 				leaveAlone(false)
 				w.keepsRunning(c.node, service, 10*time.Second)
 				w.want(m.boot == boot && m.service(service).stops == stops && len(w.power.log) == 0, "%s was disturbed; the fencings are %v", service, w.power.log)

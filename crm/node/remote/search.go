@@ -116,6 +116,9 @@ func (r *Relay) lookForUnreached() (reports []command.ConnectionReport) {
 		}
 		if u.reached = false; r.wake(u.next) {
 			u.pause = min(2*u.pause, lastUnreachedPause)
+			if w.State.Remote(u.target.Node).Left {
+				u.pause = firstUnreachedPause // it has to be connected before its maintenance ends, or it is fenced
+			}
 			u.next = w.Now.Add(u.pause + w.window())
 			r.correct(u)
 			r.probes = append(r.probes, &probe{stream: r.dial(u.target), query: Query{Target: u.target}, until: w.Now.Add(w.window())})

@@ -277,7 +277,7 @@ func (n remotePart) disconnect(name string, timeMS int64, out *Outcome) {
 		ed.Forget(at)
 		n.dropAttributes(name)
 		r.Node.Incarnation, r.Absent, r.Left = 0, leaving, false
-	} else if leaving && n.Feature >= Level5 && !n.IsContainer(name) {
+	} else if n.Feature >= Level5 && !n.IsContainer(name) && (leaving || !r.Absent && r.Launcher == "") {
 		r.Left = true
 	}
 	st := ed.State(at)

@@ -30,8 +30,8 @@ type RemoteNode struct {
 	// Unreached names the members that have failed to open the connection, or have lost it while others reached the node. Their fail count
 	// keeps the connection away from them until they reach it again.
 	Unreached []string `cbor:"7,keyasint,omitempty"`
-	// Left says that its daemon has stopped in order and may have left resources running, and has not been connected since. It is not lost
-	// then, however its connection fails: its claims count, and it is fenced only for a managed resource.
+	// Left says that it may have left resources running when its daemon stopped in order, or when the working connection of a remote node
+	// was stopped. Until it is connected again it is not lost, however that fails: its claims count, and it is fenced only for a managed resource.
 	Left bool `cbor:"8,keyasint,omitempty" level:"5"`
 }
 
