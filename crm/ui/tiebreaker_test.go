@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/store/command"
@@ -18,6 +19,27 @@ func tieBreakerReports(report string) func(c *cluster) {
 			st.TieBreaker, c.local.Voters = &tiebreak.Settings{Kind: tiebreak.Disk, Disks: []string{"/dev/a"}}, []string{"a", "b"}
 		})
 		typed("crm node status-attr a set #tie-breaker ok", "crm node status-attr c set #tie-breaker ok", "crm node status-attr b set #tie-breaker "+report)(c)
+	}
+}
+
+// Two nodes with watchdogs and a tie-breaker need no fence device, and no front end says that they do.
+func TestTieBreaker_WithWatchdogs(t *testing.T) {
+	c := newCluster(t, "property fencing-watchdog-timeout=-1")
+	tieBreakerReports("unreachable")(c)
+	c.edit(func(st *command.State) {
+		st.Members, st.Agreement = st.Members[:2], command.Agreement{Round: 1, Watchdogs: true}
+	})
+	for _, node := range []string{"a", "b"} {
+		guard := command.Attribute{Node: node, Name: command.WatchdogAttribute, Value: command.Guard{Within: 10 * time.Second}.String()}
+		if _, out, err := c.propose(t.Context(), &command.Entry{Kind: command.KindAttributes, Attributes: []command.Attribute{guard}}); err != nil || out.Err != nil {
+			t.Fatal(err, out.Err)
+		}
+	}
+	if text := c.must("crm status"); strings.Contains(text, "CANNOT") || !strings.Contains(text, "would reset itself if it lost the other") {
+		t.Errorf("crm status:\n%s", text)
+	}
+	if text := c.must("crm cluster watchdog test"); !strings.Contains(text, "would start elsewhere after 10s") {
+		t.Errorf("crm cluster watchdog test:\n%s", text)
 	}
 }
 

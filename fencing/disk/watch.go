@@ -125,7 +125,7 @@ func (w *Watcher) watch(ctx context.Context, state *watched, memo string, end fu
 			state.err = err
 			w.mu.Unlock()
 			if d != nil {
-				d.Close()
+				_ = d.Close() // it has failed already
 				d = nil
 			}
 		case m.Ends():

@@ -77,6 +77,9 @@ func (o *Outlook) tieBreaker() (out []notice) {
 			x.What = fmt.Sprintf("%s does not reach the tie-breaker: %s", n.Node, n.Problem)
 			x.Does = "Services are not affected, but this node could not win the tie-breaker if the other one were lost now."
 		}
+		if n.Reach == command.ReachNone && o.State.Agreement.Watchdogs {
+			x.Does = "Services are not affected, but this node would reset itself if it lost the other one now."
+		}
 		if !t.Used {
 			x.Severity, x.Does = api.Info, "The tie-breaker is used only while the cluster has exactly two voters."
 		}

@@ -14,7 +14,7 @@ import (
 func (s *State) Overview() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: s.Members,
 		Revision: s.Revision, Transition: s.Transition, Pending: s.Pending, Fencing: s.Fencing, StatusRevision: s.StatusRevision, Links: s.Links,
-		Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover, TieBreaker: s.TieBreaker, Remotes: s.Remotes}
+		Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover, TieBreaker: s.TieBreaker, Agreement: s.Agreement, Remotes: s.Remotes}
 	if n := len(s.Changes); n > 0 {
 		last := *s.Changes[n-1]
 		last.Undo = nil

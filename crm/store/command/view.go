@@ -198,7 +198,7 @@ func (s *State) Excerpt(resource, node string) *State {
 func (s *State) Status() *State {
 	out := &State{ClusterID: s.ClusterID, Name: s.Name, Feature: s.Feature, Index: s.Index, Term: s.Term, Members: slices.Clone(s.Members),
 		Revision: s.Revision, Transition: s.Transition, StatusRevision: s.StatusRevision, Links: s.Links, Document: StatusDocument(s.Document),
-		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover, Remotes: s.remotes().remotesWithoutKeys()}
+		Claims: s.Claims, Removed: s.Removed, Untried: s.Untried, Takeover: s.Takeover, Agreement: s.Agreement, Remotes: s.remotes().remotesWithoutKeys()}
 	if t := s.TieBreaker; t != nil {
 		out.TieBreaker = &tiebreak.Settings{Kind: t.Kind, Address: t.Address, Disks: t.Disks}
 	}

@@ -87,8 +87,8 @@ func watchdogText(st *command.State) string {
 			}
 			fmt.Fprintf(&b, "Node %s watches the shared disk: it would end at a message there, and reset itself on losing %s\n", m.Name, without)
 			continue
-		case ok && command.FewMembers(st):
-			fmt.Fprintf(&b, "Node %s would reset itself within %v if it hung; with fewer than three nodes waiting proves nothing: that takes a witness, a shared disk or a fence device\n", m.Name, own)
+		case ok && command.FewMembers(st) && !st.Agreement.Watchdogs:
+			fmt.Fprintf(&b, "Node %s would reset itself within %v if it hung; with fewer than three nodes waiting proves nothing: that takes a witness, a shared disk, a fence device, or a tie-breaker with fencing-watchdog-timeout=-1\n", m.Name, own)
 			continue
 		case !ok:
 			fmt.Fprintf(&b, "Node %s has reported no armed watchdog: if it were lost, nothing would reset it, and waiting would prove nothing\n", m.Name)
