@@ -103,7 +103,7 @@ func (l *loop) readState(ctx context.Context, linear bool) (*command.State, erro
 // propose has a client's entry applied. A tool's write to an attribute of this node may be accepted without the log:
 // its index is 0 then.
 func (d *instance) propose(ctx context.Context, e *command.Entry) (index uint64, out command.Outcome, err error) {
-	if !server.Prompt(ctx) {
+	if !server.Prompt(ctx) || e.Kind == command.KindConfig && d.loop.corrects(e) {
 		return d.commit(ctx, e)
 	}
 	if own, err := d.loop.ownWrite(ctx, e); err != nil {

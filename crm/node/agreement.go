@@ -55,7 +55,7 @@ const agreementPause = 200 * time.Millisecond
 func (a *agreement) terms() terms {
 	n := a.n
 	s, rep := n.con.state, n.con.rep
-	if n.votes.partner() == 0 {
+	if n.votes.partner() == 0 && (!n.votes.sole() || s.TieBreaker == nil || len(knownOf(s)) != 2) {
 		return terms{}
 	}
 	if at := [2]uint64{s.Index, rep.Stored()}; at != a.readAt {
@@ -76,7 +76,7 @@ const byLeader = ^membership.RaftID(0)
 func readTerms(s *command.State, rep *replica.Replica) terms {
 	agreed := &s.Agreement
 	t := terms{first: cmp.Or(membership.RaftID(agreed.First), byLeader), preferred: agreed.Reason != "", watchdogs: agreed.Watchdogs}
-	if s.TieBreaker != nil {
+	if s.TieBreaker != nil && agreed.Processes != 0 {
 		t.round = agreed.Round
 	}
 	unapplied, err := rep.Unapplied()
@@ -141,7 +141,9 @@ func (a *agreement) work() {
 func (a *agreement) want(self, other *command.Member) command.Agreement {
 	s, f := a.n.con.state, &a.n.fences
 	f.refresh(s)
+	// Where the policy fences nobody, the reset of the loser would be a needless outage.
 	_, watchdogs := command.WatchdogTimeout(s.Document)
+	watchdogs = watchdogs && options.Enabled(s.Document, a.n.wall, "fencing-enabled") && !options.Enabled(s.Document, a.n.wall, "maintenance-mode")
 	next := command.Agreement{First: self.RaftID, Round: s.Agreement.Round, Processes: self.Incarnation + other.Incarnation,
 		Watchdogs: watchdogs && s.TieBreaker != nil && len(f.devices) == 0}
 	spared := func(m *command.Member) time.Duration { return a.priorities[m.Name] + f.baseDelay(m.Name) }

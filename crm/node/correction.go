@@ -19,6 +19,8 @@ type correction struct {
 	data    []byte
 	// state is what the entry makes of base.
 	state, base *command.State
+	// peerKeeps says that the peer keeps its services by the configuration that it has, so that only its end will do.
+	peerKeeps bool
 }
 
 // ErrNoCorrection says that an entry has to wait for a leader like any other.
@@ -44,7 +46,10 @@ func (n *Node) Correct(now membership.Instant, wall time.Time, e *command.Entry)
 		n.out.Replies = append(n.out.Replies, Reply{Request: c.request, Outcome: out})
 		return c.request, nil
 	}
-	if old := n.correction; old != nil {
+	if old := n.correction; old == nil {
+		c.peerKeeps = n.keepsServices(n.nameOf(n.survivor.target))
+	} else {
+		c.peerKeeps = old.peerKeeps
 		n.out.Replies = append(n.out.Replies, Reply{Request: old.request, Outcome: command.Outcome{Err: errors.New("a later correction has replaced this one")}})
 	}
 	n.correction = c

@@ -47,6 +47,8 @@ type fencer struct {
 	// restored says that restorePower has run, and attended are the orders that need nothing of it.
 	restored bool
 	attended []string
+	// peerOff are the devices by which an earlier process has switched off the other one of two voters.
+	peerOff []string
 
 	told    membership.Instant // when it was proposed last which agents unfence
 	changed membership.Instant // when the metadata of an agent came last
@@ -292,8 +294,7 @@ func (f *fencer) begin() {
 func (f *fencer) configure() {
 	doc := f.n.FencingState().Document
 	f.read(f.n.FencingState()) // rules may give other parameters by now
-	banned := func(d *verify.FenceDevice) bool { return slices.Contains(d.Banned, f.n.cfg.Name) }
-	f.core.Configure(f.parsed(banned), verify.FenceTopology(doc), nodeAttribute(doc, f.n.wall))
+	f.core.Configure(f.parsed(f.unusable), verify.FenceTopology(doc), nodeAttribute(doc, f.n.wall))
 }
 
 // fenceDelay is the delay that the policy wants, such as priority-fencing-delay, in addition to that of the device. A node
@@ -323,6 +324,7 @@ func (f *fencer) tick() {
 	f.report()
 	f.expireQuery()
 	f.restorePower()
+	f.restorePeer()
 	if f.n.member.Alone() {
 		for _, id := range slices.Sorted(maps.Keys(f.orders)) {
 			if o := f.orders[id]; !o.cancelled && !f.n.survivor.ordered(o.p.ID) {
@@ -437,10 +439,8 @@ func (f *fencer) finished(r agents.Result) bool {
 	}
 	f.attendRun(r.ID)
 	run, ok := f.runs[r.ID]
-	if !ok && strings.Contains(r.ID, ":"+string(fencing.Off)+":") && r.Status == agents.StatusDone && r.RC == agents.RCOK {
-		f.cut[orderOf(r.ID)] = true
-	}
 	if !ok {
+		f.inherited(&r)
 		f.forget()  // if nobody waits for it any more
 		return true // of an earlier process: this one asks for it when it has taken the order over
 	}

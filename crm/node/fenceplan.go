@@ -25,6 +25,12 @@ func (f *fencer) timeout() time.Duration {
 	return timing.FencingTimeout(f.n.con.state.Document, f.n.wall)
 }
 
+// unusable reports whether this node must not fence by a device.
+func (f *fencer) unusable(d *verify.FenceDevice) bool {
+	c := f.n.correction
+	return slices.Contains(d.Banned, f.n.cfg.Name) || c != nil && c.peerKeeps && !f.endsMachine(d)
+}
+
 // deviceByID finds a device that a level names.
 func deviceByID(devices []fencing.Device, id string) *fencing.Device {
 	return &devices[slices.IndexFunc(devices, func(d fencing.Device) bool { return d.ID == id })]

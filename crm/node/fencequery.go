@@ -37,7 +37,7 @@ type queryRun struct {
 // that is known to work, and otherwise counts as answering.
 func (f *fencer) queryPower(node string) {
 	n := f.n
-	devices := f.parsed(func(d *verify.FenceDevice) bool { return slices.Contains(d.Banned, n.cfg.Name) })
+	devices := f.parsed(f.unusable)
 	q := &powerQuery{levels: f.levels(node, devices), runs: map[string]queryRun{}, said: map[string]pair.Power{}}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(q.levels...)))) {
 		d, operation := deviceByID(devices, id), agents.Operation(fencing.Status)

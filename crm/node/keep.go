@@ -15,7 +15,7 @@ import (
 // only after it has fenced this node. Where that ends this machine, stopping the services here protects nothing and is
 // the whole outage, so they are kept whatever no-quorum-policy says. The rest is held only while the two settle who continues.
 type keeping struct {
-	// allowed is what keepAllowed has answered at the time judged, for the configuration of that revision.
+	// allowed is what keepsServices has answered at the time judged, for the configuration of that revision.
 	allowed  bool
 	revision uint64
 	judged   membership.Instant
@@ -25,7 +25,7 @@ type keeping struct {
 }
 
 const (
-	// keepJudged is how long an answer of keepAllowed is used: rules and the agents' metadata may change it.
+	// keepJudged is how long an answer of keepsServices is used: rules and the agents' metadata may change it.
 	keepJudged = time.Second
 	// searchTime is how much earlier than timing.Limits.Hold a new process begins to stop its services: it has to find its services first.
 	searchTime = 2 * time.Second
@@ -67,8 +67,9 @@ func (n *Node) keepServices(leaderHeard bool) {
 		return
 	}
 	k := &n.keep
-	if k.judged == 0 || k.revision != n.con.state.Revision || n.now >= k.judged.Add(keepJudged) {
-		k.allowed, k.revision, k.judged = n.keepAllowed(), n.con.state.Revision, n.now
+	// The other voter knows nothing of a correction, so the answer from before it stands.
+	if n.correction == nil && (k.judged == 0 || k.revision != n.con.state.Revision || n.now >= k.judged.Add(keepJudged)) {
+		k.allowed, k.revision, k.judged = n.keepsServices(n.cfg.Name), n.con.state.Revision, n.now
 	}
 	if k.allowed {
 		n.member.KeepFenced(time.Duration(n.now.Add(n.mem.quorum)))
@@ -87,19 +88,27 @@ func (n *Node) cannotBeOutvoted() bool {
 	return other != 0 && n.votes.missesNothing() && !n.mem.leads(other)
 }
 
-// keepAllowed reports whether every way to fence this node ends its machine. A fabric device leaves services running.
-func (n *Node) keepAllowed() bool {
+// keepsServices reports whether one of two voters keeps its services: every way to fence it ends its machine. A fabric
+// device leaves services running.
+func (n *Node) keepsServices(node string) bool {
 	if !options.Enabled(n.con.state.Document, n.wall, "fencing-enabled") {
 		return true
 	}
 	f := &n.fences
-	f.refresh(n.FencingState())
-	known := f.parsed(func(d *verify.FenceDevice) bool {
-		kind := f.kind(d.Agent.Type)
-		return kind == nil || !kind.known
-	})
+	f.refresh(n.con.state)
 	ends := func(id string) bool {
-		return slices.ContainsFunc(known, func(d fencing.Device) bool { return d.ID == id && !d.Fabric && !d.Unfences })
+		at := slices.IndexFunc(f.devices, func(d verify.FenceDevice) bool { return d.ID == id })
+		return at < 0 || f.endsMachine(&f.devices[at]) // the watchdog is not among them
 	}
-	return !slices.ContainsFunc(f.levels(n.cfg.Name, f.parsed(nil)), func(level []string) bool { return !slices.ContainsFunc(level, ends) })
+	return !slices.ContainsFunc(f.levels(node, f.parsed(nil)), func(level []string) bool { return !slices.ContainsFunc(level, ends) })
+}
+
+// endsMachine reports whether a device is known to leave nothing running on its target.
+func (f *fencer) endsMachine(d *verify.FenceDevice) bool {
+	kind := f.kind(d.Agent.Type)
+	if kind == nil || !kind.known {
+		return false
+	}
+	device, _ := fencing.ParseDevice(d.ID, d.Params, kind.can)
+	return !device.Fabric && !device.Unfences && !d.Provides
 }

@@ -196,6 +196,7 @@ type Node struct {
 	keep       keeping
 	survivor   survivor
 	agreement  agreement
+	claimant   claimant
 	correction *correction // nil = none waits
 	runner     runnerWatch
 	leases     ticketLeases
@@ -284,7 +285,7 @@ func New(cfg Config, now membership.Instant, wall time.Time) (*Node, error) {
 		return nil, err
 	}
 	n.survivor.init(n)
-	n.agreement.n = n
+	n.agreement.n, n.claimant.n = n, n
 	n.votes.init(n)
 	n.fences.init(n)
 	n.self.init(n)

@@ -1,10 +1,14 @@
 package node
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/agents"
+	"github.com/quorate/quorate/crm/cib/options"
+	"github.com/quorate/quorate/crm/node/pair"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/fencing"
 )
@@ -38,7 +42,7 @@ func (f *fencer) restorePower() {
 	if f.restored || !n.started || f.learning() {
 		return
 	}
-	f.restored = true
+	f.restored, f.peerOff = true, nil
 	var seen []string
 	for _, r := range slices.Backward(n.con.state.Fencing) {
 		if !r.OK || slices.Contains(seen, r.Target) {
@@ -54,6 +58,36 @@ func (f *fencer) restorePower() {
 		f.configure()
 		id := orderID(&command.Pending{ID: r.ID, Index: n.con.state.Index}) + "+"
 		f.core.SwitchOn(id, r.Target, strings.Split(r.Device, ","), n.now)
+	}
+}
+
+// restorePeer does the same for the other one of two voters, where the earlier process has not lived to record its
+// fencing and this one may not repeat it. Without that machine there will be no quorum again.
+func (f *fencer) restorePeer() {
+	n := f.n
+	if len(f.peerOff) == 0 || n.survivor.machine.State() != pair.Starting || n.votes.partner() == 0 || f.learning() {
+		return
+	}
+	if options.Property(n.con.state.Document, n.wall, "fencing-action") == string(fencing.Reboot) {
+		target := n.nameOf(n.votes.partner())
+		n.note(Warn, "a node that was switched off for a reboot is switched on again", "target", target)
+		f.configure()
+		f.core.SwitchOn(fmt.Sprintf("%x+", uint64(n.cfg.Incarnation)), target, f.peerOff, n.now)
+	}
+	f.peerOff = nil
+}
+
+// inherited takes the result of a run that an earlier process has asked for.
+func (f *fencer) inherited(r *agents.Result) {
+	order := orderOf(r.ID)
+	switchedOff := strings.Contains(r.ID, ":"+string(fencing.Off)+":") && r.Status == agents.StatusDone && r.RC == agents.RCOK
+	if switchedOff {
+		f.cut[order] = true
+	}
+	device := r.ID[strings.LastIndexByte(r.ID, ':')+1:]
+	ownOrder := strings.HasPrefix(order, "0.") // no leader has the term 0
+	if ownOrder && !f.restored && (switchedOff || strings.Contains(r.ID, ":verify:")) && !slices.Contains(f.peerOff, device) {
+		f.peerOff = append(f.peerOff, device)
 	}
 }
 

@@ -94,7 +94,7 @@ func (s *survivor) waits() string {
 	if n.member.Keeps(time.Duration(n.now)) {
 		advice = "; this node keeps its services meanwhile and starts nothing" + advice
 	}
-	at, due := s.machine.TurnAt(s.facts)
+	at, due := s.machine.TurnAt(n.now, s.facts)
 	switch state := s.machine.State(); {
 	case state == pair.Surviving:
 		return "this node is taking over as the only voter"

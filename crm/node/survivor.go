@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/quorate/quorate/crm/node/timing"
 	"github.com/quorate/quorate/crm/store/command"
 	"github.com/quorate/quorate/membership"
-	"github.com/quorate/quorate/membership/tiebreak"
 )
 
 // survivor joins package pair to the node. It gathers the facts, and carries out what the protocol asks for: claims,
@@ -29,7 +27,6 @@ type survivor struct {
 	// aborted says that the last stream to the other voter ended by a TCP reset, which a firewall can send to both.
 	aborted bool
 	order   *order
-	claim   tiebreak.Request // the newest one
 	proofs  map[membership.RaftID]proof
 	// trouble says why the last fencing came to nothing, or why the devices or the tie-breaker gave no answer.
 	trouble string
@@ -57,7 +54,7 @@ const secondHandicap, isolatedHandicap = time.Second, 2 * time.Second
 
 func (s *survivor) init(n *Node) {
 	s.n, s.proofs, s.followers = n, map[membership.RaftID]proof{}, map[membership.RaftID]bool{}
-	s.machine = pair.New(pair.Times{Poll: time.Second, Retry: timing.FenceRetry, Restart: timing.LeastTurn, Boot: timing.Boot})
+	s.machine = pair.New(pair.Times{Poll: time.Second, Retry: timing.FenceRetry, Lead: timing.Lead, Restart: timing.LeastTurn, Boot: timing.Boot})
 }
 
 // work makes a step of the protocol.
@@ -74,7 +71,7 @@ func (s *survivor) work() {
 		s.dropOrder()
 	}
 	if requests.Claim {
-		s.sendClaim()
+		n.claimant.claim(s.facts.Round, false)
 	}
 	if requests.Query {
 		n.fences.queryPower(n.nameOf(s.target))
@@ -84,7 +81,8 @@ func (s *survivor) work() {
 	}
 	switch state {
 	case pair.Together:
-		s.isolated, s.trouble, s.claim.Holder, n.fences.query = false, "", "", nil
+		s.isolated, s.trouble, n.fences.query = false, "", nil
+		n.claimant.idle()
 	case pair.Fencing:
 		s.askPolicy()
 	case pair.Surviving:
@@ -126,13 +124,18 @@ func (s *survivor) gather() pair.Facts {
 	if !s.taking && !s.isOff(s.target) {
 		f.Peer = s.judge(&peer, terms.watchdogs)
 	}
+	f.Round, f.Watchdogs, f.Turn = terms.round, terms.watchdogs, n.fences.turn(name)
 	// Only a fence device can end a node that has continued alone, and an older copy must not overrule it.
-	f.StartsAlone = !options.Enabled(n.con.state.Document, n.wall, "wait-for-all") &&
-		!terms.watchdogs && !n.votes.unsettled && !n.cfg.Replica.Doubted
+	if terms.watchdogs || n.votes.unsettled || n.cfg.Replica.Doubted {
+		if !f.Current {
+			f.Round = 0
+		}
+	} else {
+		f.StartsAlone = !options.Enabled(n.con.state.Document, n.wall, "wait-for-all")
+	}
 	// To continue takes a save, so a node whose storage is late would switch off the only one that can work.
 	f.Able = !n.leaving && !n.stalled() && n.StorageSilent() < slowSave && !n.fences.learning() && !n.fences.doubting(name) &&
-		(n.started || n.votes.resumed || f.StartsAlone) && !(terms.watchdogs && !n.self.countedOn())
-	f.Round, f.Watchdogs, f.Turn = terms.round, terms.watchdogs, n.fences.turn(name)
+		(n.started || n.votes.resumed || !f.Current) && (!terms.watchdogs || n.self.countedOn())
 
 	// As the survivor, an isolated node would fence healthy remote nodes. So it lets the other one go first.
 	s.isolated = s.isolated || peer.State == membership.Lost && !peer.Closed && n.relay.HearsNone(n.now)
@@ -178,41 +181,17 @@ func (n *Node) StreamAborted(id membership.NodeID, aborted bool) {
 	}
 }
 
-// sendClaim claims the agreed round. The holder is this boot of this node, so a new process here keeps the claim.
-func (s *survivor) sendClaim() {
-	n := s.n
-	key := tiebreak.Key{Cluster: n.con.state.ClusterID, Round: s.facts.Round}
-	if l := n.con.state.Lineage; len(l) > 0 {
-		key.Lineage = fmt.Sprintf("%x", l[len(l)-1].ID)
+// claimed takes what has come of the claim of a round. problem says why the tie-breaker has not answered.
+func (s *survivor) claimed(round uint64, outcome pair.Claim, problem string) {
+	switch outcome {
+	case pair.Unanswered:
+		s.report("the tie-breaker does not answer", problem)
+	case pair.Won:
+		s.n.note(Info, "this node has won at the tie-breaker", "round", round)
+	case pair.Lost:
+		s.n.note(Warn, "this node has lost at the tie-breaker", "round", round)
 	}
-	s.claim = tiebreak.Request{ID: s.claim.ID + 1, Key: key, Holder: fmt.Sprintf("%d/%.64s", n.cfg.RaftID, n.cfg.Boot)}
-	n.out.Claims = append(n.out.Claims, s.claim)
-	n.agreement.claimed = key.Round
-}
-
-// ClaimAnswered gives the answer to one of Output.Claims.
-func (n *Node) ClaimAnswered(now membership.Instant, wall time.Time, a tiebreak.Answer) {
-	n.at(now, wall)
-	s := &n.survivor
-	if a.ID != s.claim.ID || s.claim.Holder == "" {
-		return
-	}
-	outcome := pair.Unanswered
-	switch {
-	case a.Error != "":
-		s.report("the tie-breaker does not answer", a.Error)
-	case a.Holder == s.claim.Holder:
-		outcome = pair.Won
-		n.note(Info, "this node has won at the tie-breaker", "round", s.claim.Key.Round)
-	default:
-		outcome = pair.Lost
-		if _, old := tiebreak.IsSuperseded(a.Holder); !old {
-			n.agreement.claimed = 0 // the winner knows when the round is used up
-		}
-		n.note(Warn, "this node has lost at the tie-breaker", "round", s.claim.Key.Round, "holder", a.Holder)
-	}
-	s.machine.Claimed(now, s.claim.Key.Round, outcome)
-	n.work()
+	s.machine.Claimed(s.n.now, round, outcome)
 }
 
 // queried takes what the fence devices have said of the target. problem says why they have not answered.
@@ -304,10 +283,8 @@ func (s *survivor) failed(why string) {
 
 // feedsItself reports whether this node may keep its watchdog from running out while it has lost the other voter.
 func (s *survivor) feedsItself() bool {
-	if terms := s.n.agreement.terms(); terms.watchdogs {
-		return s.machine.Won(terms.round)
-	}
-	return len(s.n.fences.devices) > 0
+	terms := s.n.agreement.terms()
+	return !terms.watchdogs || s.machine.Won(terms.round)
 }
 
 // mayWaitOut reports whether a fencing may consist in waiting for the target's watchdog. A node that may have continued

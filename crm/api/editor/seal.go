@@ -93,6 +93,9 @@ func (b *Live) Stored(ctx context.Context, base *Snapshot, changes []cib.Change)
 	if len(found) == 0 {
 		return changes
 	}
+	if l, err := b.Client.Local(ctx); err == nil && !l.Quorate {
+		return changes // the question would wait for a leader, which may wait for this very password
+	}
 	stored, err := b.Client.Secrets(ctx)
 	if err != nil {
 		return changes // they are sealed again, which changes nothing

@@ -228,6 +228,7 @@ func (c *checker) started(p *process, req agents.Request) {
 	if req.Agent.Class == agents.ClassFence && (req.Operation == agents.OpOff || req.Operation == agents.OpReboot) {
 		switch {
 		case !p.n.Alone():
+		case w.cfg.tieBreaker && w.tieBreaker.holds(p.m):
 		case !options.Enabled(p.n.State().Document, p.wall(), "wait-for-all") && len(p.n.Members().Voters) <= 2: // as it is told to
 		case len(p.n.Members().Voters) != 2: // one of two voters may, also where others have been lost before
 			w.violate("I7", "%s fences %s while it is alone", p.m.name, req.Params["plug"])

@@ -35,6 +35,8 @@ type powerSwitch struct {
 	lies   bool // the next cuts are confirmed, and not made
 	astray bool // with lies: it switches plugs of nobody, and says of them that they are off
 	slow   time.Duration
+	// refusesTo is a machine whose operations fail at once.
+	refusesTo *machine
 	// unreachable is until when the network to the switch is down: what is asked meanwhile hangs until its timeout.
 	unreachable time.Duration
 	boots       time.Duration // how long a machine takes that is given power again; 0 = some seconds
@@ -95,11 +97,15 @@ func (s *powerSwitch) run(m *machine, r *run) {
 	refuse := func() bool {
 		return s.refuse || req.Params["works"] == "no" && req.Operation != agents.OpMonitor && req.Operation != agents.OpStart
 	}
-	if w.now < s.unreachable && req.Operation != agents.OpMetadata {
+	if hangs := w.now < s.unreachable; (hangs || m == s.refusesTo) && req.Operation != agents.OpMetadata {
 		w.hit("switch unreachable")
-		w.after(req.Timeout, func() {
+		wait, status := 10*time.Millisecond, agents.StatusDone
+		if hangs {
+			wait, status = req.Timeout, agents.StatusTimeout
+		}
+		w.after(wait, func() {
 			if !r.gone && !r.killed && r.result == nil {
-				m.finish(r, agents.StatusTimeout, agents.RCGeneric)
+				m.finish(r, status, agents.RCGeneric)
 			}
 		})
 		return

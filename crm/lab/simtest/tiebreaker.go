@@ -1,6 +1,9 @@
 package simtest
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/crm/store/command"
@@ -12,6 +15,11 @@ type tieBreaker struct {
 	claims map[tiebreak.Key]string
 	// down says that it takes no claim, and mute that it takes them and its answers are lost.
 	down, mute bool
+}
+
+// holds reports whether the present boot of a machine has a claim.
+func (t *tieBreaker) holds(m *machine) bool {
+	return slices.Contains(slices.Collect(maps.Values(t.claims)), fmt.Sprintf("%d/%s", m.raft, m.bootID()))
 }
 
 // addTieBreaker has the operator give the cluster a tie-breaker, and waits until it is at rest.
@@ -28,7 +36,7 @@ func (p *process) claim(r tiebreak.Request) {
 	w := p.m.w
 	t := &w.tieBreaker
 	w.after(w.between(time.Millisecond, 30*time.Millisecond), func() {
-		if _, taken := t.claims[r.Key]; !taken && !t.down {
+		if _, taken := t.claims[r.Key]; !taken && !t.down && r.Holder != "" {
 			w.hit("claim written")
 			t.claims[r.Key] = r.Holder
 		}

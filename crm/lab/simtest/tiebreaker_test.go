@@ -66,7 +66,7 @@ func TestTieBreaker_Lost(t *testing.T) {
 		w.want(w.hits["switch asked"] == 0, "a node was fenced")
 		w.setProperty("fencing-timeout", "12s")
 		w.power.slow = 10 * time.Second
-		w.split(6*29*time.Second + 25*time.Second)
+		w.split(6*39*time.Second + 25*time.Second)
 		w.power.slow, w.tieBreaker.down, w.tieBreaker.mute = 0, false, false
 	})
 }
@@ -82,5 +82,54 @@ func TestTieBreaker_Watchdogs(t *testing.T) {
 		w.terminate(goes)
 		w.run(w.now + 25*time.Second)
 		w.want(w.hits["reset by watchdog"] == 2 && stays.proc != nil && stays.proc.n.Quorate(), "%d resets after a fencing by request", w.hits["reset by watchdog"])
+	})
+}
+
+// After a boot, a node continues alone if the other has not, and waits if it has: by a fencing, or by an administrator's word.
+func TestTieBreaker_Boot(t *testing.T) {
+	waits := func(w *world, m *machine) {
+		fencings := len(w.power.log)
+		w.lit(m)
+		w.run(w.now + 45*time.Second)
+		w.want(len(w.power.log) == fencings && len(w.held(m)) == 0, "%s runs %v; fencings: %v", m.name, w.held(m), w.power.log)
+		w.dark(m)
+	}
+	continues := func(w *world, m *machine) {
+		fencings := len(w.power.log)
+		w.lit(m)
+		w.run(w.now + 45*time.Second)
+		w.want(len(w.power.log) == fencings+1 && w.runsOn(m), "%s runs %v; fencings: %v", m.name, w.held(m), w.power.log)
+		w.dark(m)
+	}
+	splitBrain(t, Config{Seed: 1, Nodes: 2, kind: fenceStatus, tieBreaker: true}, func(w *world) {
+		a, b := w.pair()
+		w.dark(a)
+		w.dark(b)
+		continues(w, b)
+		waits(w, a)
+		continues(w, b)
+
+		w.lit(a)
+		w.run(w.now + 30*time.Second)
+		p := a.proc
+		p.input(func() {
+			_, err := p.n.Recover(p.now(), p.wall(), []string{b.name}, "uid:0")
+			w.want(err == nil, "recover: %v", err)
+		})
+		w.run(w.now + 15*time.Second)
+		w.dark(a)
+		waits(w, b)
+		continues(w, a)
+	})
+}
+
+// In maintenance nobody is reset, since nobody would take over.
+func TestTieBreaker_WatchdogsInMaintenance(t *testing.T) {
+	twoWith(t, Config{kind: fenceWatchdog, tieBreaker: true}, func(w *world) {
+		w.setProperty("maintenance-mode", "true")
+		w.cutFor(30*time.Second, both(w.machines[0], w.machines[1]))
+		w.run(w.now + 40*time.Second)
+		w.want(w.hits["reset by watchdog"] == 0, "%d resets", w.hits["reset by watchdog"])
+		w.setProperty("maintenance-mode", "false")
 	})
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // turn is that of two voters whose device has the default timeout and has to be asked whether it knows a node.
-const turn = 137 * time.Second
+const turn = 147 * time.Second
 
 // twoWith runs a script in clusters of two, for some seeds.
 func twoWith(t *testing.T, cfg Config, script func(w *world)) {
@@ -97,7 +97,7 @@ func TestTwoNodes_DeviceSharesTheNetwork(t *testing.T) {
 		cfg := Config{Seed: uint64(i + 1), Nodes: 2, kind: []fenceKind{fenceStatus, fenceNoReboot}[i%2], script: func(w *world) {
 			w.setProperty("fencing-timeout", "12s")
 			w.power.slow, w.power.unreachable = 10*time.Second, w.now+down*time.Second
-			w.split(down*time.Second + 100*time.Second)
+			w.split(down*time.Second + 120*time.Second)
 			w.power.slow = 0
 		}}
 		fail(t, simulate(t, cfg), cfg)
@@ -260,5 +260,33 @@ func TestTwoNodes_DeviceIsCorrected(t *testing.T) {
 		})
 		w.run(w.now + 20*time.Second)
 		w.want(stored && w.runsOn(stays), "stored: %v; %s runs %v", stored, stays.name, w.held(stays))
+	})
+}
+
+// The first node does not reach the device until the turn of the second has come. It does not fence then.
+func TestTwoNodes_FirstIsLate(t *testing.T) {
+	twoWith(t, Config{kind: fenceNoReboot}, func(w *world) {
+		w.setProperty("fencing-timeout", "12s")
+		first, second := w.pair()
+		w.power.slow, w.power.refusesTo = 10*time.Second, first
+		w.after(42*time.Second, func() { w.power.refusesTo = nil })
+		w.want(w.split(80*time.Second) == second, "%s has not won", second.name)
+		w.power.slow = 0
+	})
+}
+
+// The daemon is killed during the "off" of its own fencing, and is back too late to resume. It switches the other one on.
+func TestTwoNodes_DownBeforeOn(t *testing.T) {
+	twoWith(t, Config{kind: fenceStatus}, func(w *world) {
+		first, second := w.pair()
+		w.power.slow = 2 * time.Second
+		second.proc.pause(time.Minute)
+		for end := w.now + 10*time.Second; w.hits["switch asked"] == 0 && w.now < end && w.run(w.now+10*time.Millisecond); {
+		}
+		first.kill(true)
+		first.restart(12 * time.Second)
+		w.run(w.now + 15*time.Second)
+		w.want(w.hits["switched on again"] == 1, "%s was switched on %d times", second.name, w.hits["switched on again"])
+		w.power.slow = 0
 	})
 }

@@ -38,7 +38,7 @@ func scripted(t *testing.T, script func(w *world)) {
 }
 
 // shortTurn is the longest turn of two voters after shortenTurns.
-const shortTurn = 25 * time.Second
+const shortTurn = 35 * time.Second
 
 // shortenTurns gives the fence devices a short timeout, for scripts in which a node has to wait for its turn.
 func (w *world) shortenTurns() { w.setProperty("fencing-timeout", "4s") }
@@ -158,7 +158,7 @@ func TestTwoNodes_OldLog(t *testing.T) {
 // TestTwoNodes_NoFencing: while the fence device refuses, nothing starts, and what requires quorum ends; when
 // it works again, the survivor goes on.
 func TestTwoNodes_NoFencing(t *testing.T) {
-	scripted(t, func(w *world) {
+	twoWith(t, Config{kind: fenceStatus}, func(w *world) {
 		stays, dies := w.pair()
 		w.operator.ban("solo", dies.name, true)
 		w.setMeta("solo", "requires", "quorum")

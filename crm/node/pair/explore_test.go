@@ -18,7 +18,8 @@ const (
 	noticeTime = 1 // at most, until a node gives a missing peer up
 	deviceTime = 2 // at most, until a device has switched or timed out
 	resetTime  = 2 // at most, until a watchdog resets a node that has lost its peer and has not won
-	turnTime   = noticeTime + 2*retryTime + deviceTime + 1
+	leadTime   = 1
+	turnTime   = noticeTime + leadTime + deviceTime + 1
 	retryTime  = 1
 	// now is the time of each state: after a tick, all times in it are moved back.
 	now = membership.Instant(100)
@@ -67,15 +68,16 @@ type host struct {
 type world struct {
 	hosts          [2]host
 	cut            bool
-	deviceDown     bool
+	deviceDown     [2]bool // as seen from each host
 	tieBreakerDown bool
 	holder         int8 // at the tie-breaker: 1 + the index of the host; 0 = none
 	faults         int8
-	// excused says that a fault has happened which may end both: a loss of power.
+	// excused says that a fault has happened which may end both, such as a loss of power.
 	excused bool
-	// hiccup says that the first order of the first node has hung although the device answered. A device that answers
-	// queries and keeps failing to switch is not in this world: only a tie-breaker protects against that.
-	hiccup bool
+	// continued names the host that has continued alone last, as holder does. outdated says that the other one has
+	// continued after a boot, although the tie-breaker knew of that.
+	continued int8
+	outdated  bool
 	// recovered says that an administrator has let a node continue without the other.
 	recovered bool
 }
@@ -99,14 +101,14 @@ type edge struct {
 }
 
 func newHost() host {
-	return host{on: true, m: New(Times{Poll: 1, Retry: retryTime, Restart: 1, Boot: 2})}
+	return host{on: true, m: New(Times{Poll: 1, Retry: retryTime, Lead: leadTime, Restart: 1, Boot: 2})}
 }
 
 func (e *explorer) facts(w *world, i int) Facts {
 	h := &w.hosts[i]
 	f := Facts{Peer: h.peer, Current: h.current, StartsAlone: e.startsAlone, Able: true, Place: Place(i), LastPlace: [...]Place{Third, Fourth}[i],
 		Watchdogs: e.watchdogs, Turn: turnTime}
-	if e.tieBreaker {
+	if e.tieBreaker && (h.current || !e.watchdogs) {
 		f.Round = 1
 	}
 	if h.unsure {
@@ -122,16 +124,23 @@ func (e *explorer) facts(w *world, i int) Facts {
 func (e *explorer) step(w *world) {
 	for i := range w.hosts {
 		h := &w.hosts[i]
+		if h.alone && e.tieBreaker && !w.tieBreakerDown {
+			w.holder = int8(1 + i)
+		}
 		if !h.on || h.alone {
 			continue
 		}
 		f := e.facts(w, i)
 		r := h.m.step(e.table, now, &f)
+		// A node that waits last cannot know when the wait of the other begins, if they do not reach the device alike.
+		w.excused = w.excused || w.deviceDown[0] != w.deviceDown[1] && (w.hosts[1].unsure || w.hosts[1].m.gaveUp || w.hosts[1].m.claimFailed)
 		h.claiming, h.querying = h.claiming || r.Claim, h.querying || r.Query
 		if r.Fence {
-			h.order = order{active: true, awaited: true, hangs: w.deviceDown && !e.watchdogs}
+			h.order = order{active: true, awaited: true, hangs: w.deviceDown[i] && !e.watchdogs}
 		}
 		if h.m.state == Surviving || h.sole && h.m.state == Together {
+			w.outdated = w.outdated || !h.current && w.continued == int8(2-i) && w.holder == w.continued
+			w.continued = int8(1 + i)
 			*h = host{on: true, alone: true, sole: true, order: h.order}
 		}
 	}
@@ -157,11 +166,12 @@ func (e *explorer) successors(w world, next func(what string, change func(*world
 	if !w.cut {
 		next("the link is cut", func(w *world) { w.cut = true })
 		if !e.watchdogs {
-			fault("a switch takes the link and the device", func(w *world) { w.cut, w.deviceDown = true, true })
+			fault("a switch takes the link and the device", func(w *world) { w.cut, w.deviceDown = true, [2]bool{true, true} })
+			fault("the first node loses the link and the device", func(w *world) { w.cut, w.deviceDown[0] = true, true })
 		}
 	}
-	if w.deviceDown {
-		next("the device is back", func(w *world) { w.deviceDown = false })
+	if w.deviceDown[0] {
+		next("the device is back", func(w *world) { w.deviceDown = [2]bool{} })
 	}
 	if e.tieBreaker && !w.tieBreakerDown {
 		fault("the tie-breaker fails", func(w *world) { w.tieBreakerDown, w.excused = true, w.excused || e.watchdogs })
@@ -203,6 +213,7 @@ func (e *explorer) hostSuccessors(w *world, i int, next, fault func(string, func
 	}
 	if !h.current && !other.on && !other.order.active && !e.watchdogs && !w.recovered {
 		next("an administrator recovers on "+name, func(w *world) {
+			w.continued = int8(1 + i)
 			w.hosts[i], w.recovered = host{on: true, alone: true, sole: true, order: w.hosts[i].order}, true
 		})
 	}
@@ -215,7 +226,7 @@ func (e *explorer) hostSuccessors(w *world, i int, next, fault func(string, func
 	}
 	if h.querying {
 		power := MayBeOn
-		if w.deviceDown || h.hung > 0 {
+		if w.deviceDown[i] || h.hung > 0 {
 			power = NoAnswer
 		} else if e.status && !other.on {
 			power = IsOff
@@ -268,9 +279,6 @@ func (e *explorer) orderSuccessors(w *world, i int, name string, next, fault fun
 	case o.hangs:
 		next("the order of "+name+" fails", func(w *world) { end(w, false) })
 	default:
-		if !w.hiccup && o.age == 0 && !w.hosts[i].m.failed && i == 0 && w.hosts[i].current && !w.hosts[i].unsure && !w.hosts[i].m.gaveUp {
-			fault("the order of "+name+" hangs", func(w *world) { w.hosts[i].order.hangs, w.hiccup = true, true })
-		}
 		next("the order of "+name+" is carried out", func(w *world) { w.powerOff(1 - i); end(w, true) })
 		fault("the order of "+name+" is carried out, and the answer is lost", func(w *world) { w.powerOff(1 - i); end(w, false) })
 	}
@@ -316,7 +324,7 @@ func (e *explorer) normalize(w *world) {
 			m.entered = now
 		}
 		m.answering = 0
-		if !e.tieBreaker {
+		if m.since < now-leadTime && (!e.tieBreaker || m.gaveUp || m.claim != Unanswered) {
 			m.since = 0
 		}
 	}
@@ -328,6 +336,8 @@ func (e *explorer) wrong(w *world) string {
 	switch {
 	case a.on && b.on && (a.alone && (b.alone || b.current) || b.alone && a.current):
 		return "two holders"
+	case w.outdated:
+		return "an outdated node continues"
 	case !a.on && !b.on && !w.excused:
 		return "both off"
 	}
@@ -336,7 +346,7 @@ func (e *explorer) wrong(w *world) string {
 
 // stuck follows a state without further faults, and reports whether nobody continues although one node is on and current.
 func (e *explorer) stuck(w world) bool {
-	if w.deviceDown || w.tieBreakerDown || w.faults > 0 || !w.cut {
+	if w.deviceDown[0] || w.tieBreakerDown || w.faults > 0 || !w.cut {
 		return false
 	}
 	var way []world
@@ -435,7 +445,7 @@ func TestExplore_Mutants(t *testing.T) {
 		return with(t, "this node's turn has come", func(m *Machine, now membership.Instant, f *Facts) bool {
 			changed := *m
 			change(&changed)
-			return now >= changed.turnAt(f)
+			return now >= changed.turnAt(now, f)
 		})
 	}
 	for name, c := range map[string]struct {
@@ -450,8 +460,8 @@ func TestExplore_Mutants(t *testing.T) {
 		"those in doubt share a place":             {change: func(f *Facts) { f.Place = min(f.Place, Third) }, want: "both off"},
 		"a boot leaves the authority":              {change: func(f *Facts) { f.Current = true }, want: "both off"},
 		"the wait runs while the device is silent": {blind: true, want: "both off"},
-		"an attempt that has hung is repeated at once": {want: "both off",
-			table: turnHasCome(func(m *Machine) { m.overran = false })},
+		"the first node keeps its place for ever": {want: "both off",
+			table: turnHasCome(func(m *Machine) { m.since = now })},
 		"a sole voter continues after a boot": {want: "two holders",
 			change: func(f *Facts) {
 				if !f.Current {
@@ -466,6 +476,7 @@ func TestExplore_Mutants(t *testing.T) {
 			}},
 		"the loser fences": {setting: 2, want: "both off", table: append([]transition{{from: []State{Outvoted}, to: Fencing, effect: beginAttempt,
 			holds: func(*Machine, membership.Instant, *Facts) bool { return true }}}, transitions...)},
+		"a node that has booted needs no claim":          {setting: 2, change: func(f *Facts) { f.StartsAlone = true }, want: "an outdated"},
 		"the usual places count without the tie-breaker": {setting: 2, change: func(f *Facts) { f.LastPlace = f.Place }, want: "both off"},
 		"watchdogs are waited for without a claim":       {setting: 3, change: func(f *Facts) { f.Round, f.Watchdogs = 0, false }, want: "both off"},
 		"the loser waits for a winner that is off": {setting: 2, want: "nobody continues",

@@ -81,7 +81,7 @@ type Facts struct {
 	Peer Peer
 	// Current says that the peer cannot have continued without this node. A boot ends that.
 	Current bool
-	// StartsAlone says that a node which is not Current may fence its peer all the same.
+	// StartsAlone says that a node which is not Current may fence its peer even without a claim.
 	StartsAlone bool
 	// Able says that the node could work alone: it is not leaving, and its storage answers.
 	Able bool
@@ -91,7 +91,7 @@ type Facts struct {
 	Round uint64
 	// Watchdogs says that there is no fence device, and that a node whose claim does not stand is reset by its watchdog.
 	Watchdogs bool
-	// Turn is the longest time that a node may take to give its peer up, to fail quickly once, and to switch the peer off.
+	// Turn is the longest time that a node may take to give its peer up, to use its Times.Lead, and to switch the peer off.
 	Turn time.Duration
 	// Handicap is how long the node lets its peer claim first.
 	Handicap time.Duration
@@ -134,11 +134,13 @@ type Requests struct {
 type Times struct {
 	// Poll is the pause before the tie-breaker or the fence devices are asked again.
 	Poll time.Duration
-	// Retry is the pause after a fencing or a query that has failed. A fencing that fails within as long has failed quickly.
+	// Retry is the pause after a fencing or a query that has failed.
 	Retry time.Duration
+	// Lead is how long the first node may begin attempts. A later one could run into the turn of its peer.
+	Lead time.Duration
 	// Restart is the time that a peer whose process has ended gets to start another one.
 	Restart time.Duration
-	// Boot is how long a node that starts alone waits for its peer before it may fence it.
+	// Boot is how long a node that is not Current waits for its peer before it claims or fences.
 	Boot time.Duration
 }
 
@@ -166,7 +168,7 @@ type split struct {
 	// claim is the outcome for round. It is Unanswered until the tie-breaker has named a holder.
 	claim Claim
 	round uint64
-	// claimFailed says that the tie-breaker has failed to answer, and gaveUp that it is not asked any more.
+	// claimFailed says that the tie-breaker has failed to answer, and gaveUp that the node has taken its last place for that.
 	claimFailed, gaveUp bool
 	// power is the newest answer of the fence devices, and answering is since when they have answered without a break.
 	power     Power
@@ -174,9 +176,7 @@ type split struct {
 	// interrupted says that a fence device has failed to answer.
 	interrupted bool
 	// failed says that a fencing has failed, and ended that it is the one that was asked for last.
-	failed, ended bool
-	// overran says that a fencing has failed slowly, so that another one might run into the peer's turn.
-	overran         bool
+	failed, ended   bool
 	claims, queries poll
 }
 
@@ -221,31 +221,31 @@ func (m *Machine) step(table []transition, now membership.Instant, f *Facts) (r 
 			m.split = split{since: now}
 		}
 		if t.effect != nil {
-			t.effect(m, now)
+			t.effect(m)
 		}
 		m.state, m.entered, r.Fence = t.to, now, t.to == Fencing
 	}
 	r.Claim = m.claimsNow(f) && now >= m.since.Add(f.Handicap) && m.claims.take(now)
-	r.Query = m.queriesNow(f) && m.queries.take(now)
+	r.Query = m.queriesNow(now, f) && m.queries.take(now)
 	return r
 }
 
-// claimsNow reports whether the tie-breaker is being asked.
-func (m *Machine) claimsNow(f *Facts) bool { return m.state == Claiming && f.Able && f.Round != 0 }
+// claimsNow reports whether the tie-breaker is being asked. A node that has given up waiting for it keeps asking.
+func (m *Machine) claimsNow(f *Facts) bool {
+	return (m.state == Claiming || m.state == Waiting && m.gaveUp) && f.Able && f.Round != 0 && m.outcome(f.Round) == Unanswered
+}
 
 // queriesNow reports whether the fence devices are being asked. Many serve one client at a time, so a node that is
 // about to fence leaves them alone.
-func (m *Machine) queriesNow(f *Facts) bool {
-	return f.Able && !f.Watchdogs && (m.state == Waiting && m.place(f) != First || m.state == Outvoted || m.state == Claiming && m.claimFailed)
+func (m *Machine) queriesNow(now membership.Instant, f *Facts) bool {
+	return f.Able && !f.Watchdogs && m.entitled(f) && (m.state == Waiting && m.place(now, f) != First || m.state == Outvoted || m.state == Claiming && m.claimFailed)
 }
 
 // Claimed takes the outcome of a claim of the round.
 func (m *Machine) Claimed(now membership.Instant, round uint64, c Claim) {
 	m.claims = poll{next: now.Add(m.times.Poll)}
 	m.claimFailed = m.claimFailed || c == Unanswered
-	if !m.gaveUp {
-		m.claim, m.round = c, round
-	}
+	m.claim, m.round = c, round
 }
 
 // Queried takes what the fence devices have said.
@@ -263,25 +263,34 @@ func (m *Machine) Queried(now membership.Instant, p Power) {
 // FencingFailed says that the fencing has failed, or that the policy does not want it.
 func (m *Machine) FencingFailed() { m.ended = true }
 
+// entitled reports whether the node may continue when its peer is off.
+func (m *Machine) entitled(f *Facts) bool { return f.Current || f.StartsAlone || m.Won(f.Round) }
+
 // place is the node's place in line as things stand.
-func (m *Machine) place(f *Facts) Place {
+func (m *Machine) place(now membership.Instant, f *Facts) Place {
 	switch {
-	case m.Won(f.Round), f.Peer == Stalled:
+	case f.Peer == Stalled:
 		return First
-	case m.gaveUp, !f.Current, m.overran && f.Place == First:
+	case m.gaveUp:
+		return f.LastPlace
+	case m.Won(f.Round) && !f.Current:
+		return Second // its peer may be fencing it without a claim, and learns of this one meanwhile
+	case m.Won(f.Round):
+		return First
+	case !f.Current, f.Place == First && now > m.since.Add(m.times.Lead):
 		return f.LastPlace
 	}
 	return f.Place
 }
 
 // TurnAt returns when a node that is Waiting may fence; false means that it waits for the fence devices to answer.
-func (m *Machine) TurnAt(f Facts) (membership.Instant, bool) {
-	at := m.turnAt(&f)
+func (m *Machine) TurnAt(now membership.Instant, f Facts) (membership.Instant, bool) {
+	at := m.turnAt(now, &f)
 	return at, at != never
 }
 
-func (m *Machine) turnAt(f *Facts) membership.Instant {
-	place, begins := m.place(f), max(m.answering, m.entered)
+func (m *Machine) turnAt(now membership.Instant, f *Facts) membership.Instant {
+	place, begins := m.place(now, f), max(m.answering, m.entered)
 	switch {
 	case place == First:
 		return m.entered
@@ -309,7 +318,7 @@ func (m *Machine) NextTick(now membership.Instant, f Facts) membership.Instant {
 	case Claiming:
 		at(m.since.Add(f.Turn))
 	case Waiting:
-		at(m.turnAt(&f))
+		at(m.turnAt(now, &f))
 	case Pausing:
 		at(m.entered.Add(m.times.Retry))
 	case Together, Outvoted, Fencing, Surviving:
@@ -317,7 +326,7 @@ func (m *Machine) NextTick(now membership.Instant, f Facts) membership.Instant {
 	if m.claimsNow(&f) && !m.claims.out {
 		next = min(next, max(now, m.claims.next, m.since.Add(f.Handicap)))
 	}
-	if m.queriesNow(&f) && !m.queries.out {
+	if m.queriesNow(now, &f) && !m.queries.out {
 		next = min(next, max(now, m.queries.next))
 	}
 	return next

@@ -14,6 +14,10 @@ import (
 // a second, and a node that has lost its reservation of a disk cannot take that of the other.
 const LeastTurn = 2 * time.Second
 
+// Lead is how long the first of two voters repeats a fencing that fails, before it leaves the other its turn. A switch
+// restarts within that time.
+const Lead = 20 * time.Second
+
 // FencingTimeout is how long an operation of a fence device may take if the device has no timeout of its own.
 func FencingTimeout(doc *cib.Document, now time.Time) time.Duration {
 	if d := span(options.Property(doc, now, "fencing-timeout")); d > 0 {
@@ -23,7 +27,7 @@ func FencingTimeout(doc *cib.Document, now time.Time) time.Duration {
 }
 
 // Turn is how long one of two voters leaves the other to fence the target: the timeouts of all devices in levels, the
-// time by which the other one may be later in giving its peer up, and a quick failure with its pause. Leave shared disks out of devices.
+// time by which the other one may be later in giving its peer up, and its Lead. Leave shared disks out of devices.
 func Turn(target string, levels [][]string, devices []fencing.Device, timeout time.Duration) time.Duration {
 	var acting time.Duration
 	for _, id := range slices.Concat(levels...) {
@@ -35,5 +39,5 @@ func Turn(target string, levels [][]string, devices []fencing.Device, timeout ti
 	if acting == 0 {
 		return LeastTurn
 	}
-	return LeastTurn + membership.Patience + 2*FenceRetry + acting
+	return LeastTurn + membership.Patience + Lead + acting
 }

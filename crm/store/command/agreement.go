@@ -11,9 +11,9 @@ type Agreement struct {
 	// Round is what they claim at the tie-breaker. It only grows.
 	Round uint64 `cbor:"3,keyasint"`
 	// Processes is the sum of the incarnations that the two had when the round began. A process that has ended may
-	// have claimed the round, so new processes get a new one.
+	// have claimed the round, so new processes get a new one. It is 0 when the tie-breaker has changed since, and nothing is claimed then.
 	Processes uint64 `cbor:"4,keyasint"`
-	// Watchdogs says that they have a tie-breaker and watchdogs, and no fence device.
+	// Watchdogs says that they have a tie-breaker and watchdogs, and no fence device, and that fencing is in force.
 	Watchdogs bool `cbor:"5,keyasint,omitempty"`
 }
 

@@ -81,7 +81,7 @@ func (n *State) setTieBreaker(c *TieBreakerChange) error {
 	case n.TieBreaker == nil:
 		return errors.New("the cluster has no tie-breaker")
 	}
-	n.TieBreaker = c.Settings
+	n.TieBreaker, n.Agreement.Processes = c.Settings, 0
 	return nil
 }
 

@@ -78,7 +78,7 @@ func TestTimingReport_Turn(t *testing.T) {
 	t.Parallel()
 	st := fenced("", nil, fenceDevice("power", "pcmk_host_list", "alpha beta", "pcmk_reboot_timeout", "20s", "pcmk_status_timeout", "5s"))
 	st.Members = st.Members[:2]
-	for _, want := range []int64{37000, 37000} {
+	for _, want := range []int64{47000, 47000} {
 		v, err := failover.Of(st, "alpha", time.Unix(0, 0))
 		if err != nil {
 			t.Fatal(err)
