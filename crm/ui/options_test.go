@@ -275,6 +275,7 @@ func TestOptions_VerbsCheckTheirEffect(t *testing.T) {
 
 // Each export gives the same values when it is loaded again: into an empty file, and over sets in another order.
 func TestOptions_SurviveExports(t *testing.T) {
+	t.Setenv("OCF_ROOT", t.TempDir()) // a file is checked against the agents of this machine, which lack that of the test
 	c := newCluster(t, "property fencing-enabled=false")
 	empty := string(cibxml.Write(&cib.Document{Head: c.now().Document.Head}, cibxml.Options{}))
 	for seed := range uint64(tangles) {
