@@ -387,7 +387,7 @@ func TestMutation_ChangingMind(t *testing.T) {
 
 // TestMutation_LostAnswers has processes that forget to answer some of the requests that they took.
 func TestMutation_LostAnswers(t *testing.T) {
-	caught(t, 20, func(cfg *Config) { cfg.LoseAnswers = true }, "I19")
+	caught(t, 60, func(cfg *Config) { cfg.LoseAnswers = true }, "I19")
 }
 
 // TestMutation_StaleReads has processes that answer reads at once, from whatever they have applied.
