@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/crm/admin"
 	"github.com/quorate/quorate/crm/api"
 	"github.com/quorate/quorate/crm/cib"
+	"github.com/quorate/quorate/crm/cib/options"
 	"github.com/quorate/quorate/crm/store/command"
 )
 
@@ -30,6 +31,8 @@ type entry struct {
 	changed bool
 	// places is made when it is first needed, since most entries need none.
 	places map[string][]place
+	// options is made when it is first needed, too.
+	options *options.Reader
 	// ended are the guests whose services have been counted as down with their launchers.
 	ended []string
 }

@@ -77,13 +77,21 @@ func promotedCode(rc int) bool {
 	return agents.ExitCode(rc) == agents.RCRunningPromoted || agents.ExitCode(rc) == agents.RCDegradedPromoted
 }
 
+// unwanted reports whether a resource is to be stopped by its target-role.
+func (e *entry) unwanted(id string) bool {
+	if e.options == nil {
+		e.options = options.At(e.After.Document, e.Now)
+	}
+	return e.options.Stopped(id)
+}
+
 // down begins the outages that follow when an instance fails in a task, or is given a stop or a demote.
 func (e *entry) down(in *api.Incident, instance, node, task string, at time.Time) {
 	if e.After.Remote(instance) != nil { // a connection is no service
 		return
 	}
 	was, active := e.end(instance, node, task)
-	if !active && task != cib.OpStart || task == cib.OpStop && options.At(e.After.Document, e.Now).Stopped(cib.WithoutInstance(instance)) {
+	if !active && task != cib.OpStart || task == cib.OpStop && e.unwanted(cib.WithoutInstance(instance)) {
 		return
 	}
 	others := e.placesOf(cib.WithoutInstance(instance))
