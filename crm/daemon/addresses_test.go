@@ -94,7 +94,7 @@ func TestLive_LateAddresses(t *testing.T) {
 	awaitRemoteNodes(t, alpha, 1)
 	_, err := far.client().Leave(t.Context(), false)
 	must(t, err)
-	<-remote.done
+	must(t, <-remote.done)
 	alpha.stop(member)
 
 	addresses("del")

@@ -617,6 +617,7 @@ func (p *printer) flags(r *model.Resource, node *model.Node) []string {
 		if r.InPromotable() {
 			f = append(f, "target-role:"+r.TargetRole)
 		}
+	default:
 	}
 	switch {
 	case r.Blocked:

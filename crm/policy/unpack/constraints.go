@@ -160,8 +160,9 @@ func (u *unpacker) locationRole(con *cib.Constraint, text string) (role model.Ro
 	case model.RoleUnknown:
 		u.errorf("location constraint %q: role %q is unknown; the constraint is left out", con.ID, text)
 		return role, false
+	default:
+		return role, true
 	}
-	return role, true
 }
 
 // locate applies a location constraint to one resource. The set's role and score override the
