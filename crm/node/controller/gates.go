@@ -211,7 +211,10 @@ func (p *pass) relatedChange(a *transition.Action) *verdict {
 }
 
 func (p *pass) awaitsOtherProbes(a *transition.Action) *verdict {
-	if (leadsTo(a) == "promote" || recurring(a) && p.sentAway(a)) && p.progress.Undone(func(b *transition.Action) bool { return probesOther(b, a) }) {
+	if recurring(a) && p.sentAway(a) { // the probe's result brings a new decision, which has no such monitor
+		return wait("it is not known yet what has become of its live migration")
+	}
+	if leadsTo(a) == "promote" && p.progress.Undone(func(b *transition.Action) bool { return probesOther(b, a) }) {
 		return wait("it is not known yet whether it is active, or promoted, on another node")
 	}
 	return nil
