@@ -19,6 +19,9 @@ type agreement struct {
 	// claimed is the round that this process has claimed last.
 	claimed   uint64
 	proposeAt membership.Instant
+	// frozenUntil is until when the first voter stays the same. After a split that has healed, its device may still be
+	// switching the other one off, which must not go first in another split meanwhile.
+	frozenUntil membership.Instant
 
 	// priorities are what the policy says to priority-fencing-delay: how long each node is spared.
 	priorities map[string]time.Duration
@@ -121,7 +124,9 @@ func (a *agreement) work() {
 		if a.wantedFor != s || a.wantedTerm != n.con.role.Term {
 			a.wanted, a.wantedFor, a.wantedTerm = a.want(self, other), s, n.con.role.Term
 		}
-		next = a.wanted
+		if next = a.wanted; n.now < a.frozenUntil && s.Agreement.First != 0 && next.Processes == s.Agreement.Processes {
+			next.First, next.Reason = s.Agreement.First, s.Agreement.Reason
+		}
 	}
 	// A round that may have been claimed is used up once the fencing that followed has ended. Rounds go by the clock, so
 	// that they also grow past those of a history that was given up.

@@ -61,6 +61,9 @@ func (s *survivor) init(n *Node) {
 func (s *survivor) work() {
 	n, was := s.n, s.machine.State()
 	s.confirm()
+	if s.contends() {
+		n.agreement.frozenUntil = n.now.Add(s.facts.Turn)
+	}
 	s.facts = s.gather()
 	requests := s.machine.Step(n.now, s.facts)
 	state := s.machine.State()

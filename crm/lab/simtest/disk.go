@@ -213,7 +213,7 @@ func (w *world) unhealthy() string {
 		}
 	}
 	for _, k := range w.allPaths() {
-		if p := w.net.path(k.from, k.to, k.link); p.cut+p.mute > 0 {
+		if p := w.net.path(k.from, k.to, k.link); p.cut+p.mute+p.noTCP+p.rejects > 0 {
 			return "a path is cut"
 		}
 	}

@@ -290,3 +290,18 @@ func TestTwoNodes_DownBeforeOn(t *testing.T) {
 		w.power.slow = 0
 	})
 }
+
+// A cut heals while a slow device is switching the second node off, and returns. That node does not fence, even if it is preferred by then.
+func TestTwoNodes_CutHealsAndReturns(t *testing.T) {
+	twoWith(t, Config{kind: fenceStatus}, func(w *world) {
+		first, second := w.pair()
+		w.power.slow = 30 * time.Second
+		w.cutFor(6*time.Second, both(first, second))
+		w.run(w.now + 12*time.Second)
+		w.setDevice("pcmk_delay_base", second.name+":6s")
+		w.cutFor(time.Minute, both(first, second))
+		w.run(w.now + 50*time.Second)
+		w.want(!slices.ContainsFunc(w.power.log, func(f fencing) bool { return f.target == first.name }), "fencings: %v", w.power.log)
+		w.power.slow = 0
+	})
+}
