@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -57,6 +58,9 @@ func (l *lab) path(name string) string { return filepath.Join(l.dir, name) }
 
 func (l *lab) write(name, text string, mode os.FileMode) {
 	l.t.Helper()
+	// A child that another test forks meanwhile would hold the file open, and it could not be run ("text file busy").
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	if err := errors.Join(os.WriteFile(l.path(name), []byte(text), mode), os.Chmod(l.path(name), mode)); err != nil {
 		l.t.Fatal(err)
 	}
